@@ -8,7 +8,7 @@
 # With the group `vault_site_b`, it talks to the active site, and installs the agent on both. Run deploy_vault for site B first.
 #
 # vault_store  Store for the snapshots: a URL, a dictionary, or a directory on the nodes. Default: the store of the last run.
-# vault_rpo  Age of the newest snapshot that you accept. Default: 30m, or inside a kit, that of the kit.
+# vault_rpo  Accepted loss of data. Below 2m, the nodes archive the Raft log. Default: 30m, or that of the kit you are in, or of the archive.
 # vault_protect_state  With `absent`, remove the agents and the playbook's objects in Vault. The snapshots and the kit stay. Default: present.
 # vault_protect_confirm  Name of the cluster, to confirm `absent` without a terminal.
 # vault_protect_prove_again  Restore a new snapshot although an earlier one is proven. Default: false.

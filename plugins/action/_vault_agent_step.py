@@ -154,6 +154,8 @@ class ActionModule(Action):
         if not self._task.check_mode:
             if plan.has_agent and self._agent.has_sites and self._agent.settings.verify:
                 runs["standby_service"] = f"custodes-standby{self._agent.settings.suffix}.service"
+            if plan.proves_log:
+                runs["log_config"] = f"{self._agent.settings.config_directory}/snapshot.json"
             runs.update(self._plan_proof() if plan.restore_test else {})
         result: Result = self._call("verify", {**runs, "host": self._host}) if runs else {"changed": False}
         if self._task.check_mode or result.get("failed") or not plan.restore_test:

@@ -103,6 +103,8 @@ def main() -> None:
             first_runs.stage(run, runs["standby_service"])
         if runs.get("inspects_standby"):
             result["host"] = {"directories": {STAGE_DIRECTORY: read_history(open_store(STAGE_DIRECTORY))}}
+        if "log_config" in runs:
+            result["log_proof"] = first_runs.prove_log(run, runs["host"], runs["log_config"])._asdict()
         if runs.get("proves"):
             prove = first_runs.prove_again if runs.get("is_forced") else first_runs.prove
             result["proof"] = prove(run, runs["host"])._asdict()

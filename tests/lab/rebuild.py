@@ -4,7 +4,7 @@
 """Lose all machines of a cluster, and try the recovery by hand. total_loss.py describes the two variants.
 
     python -m lab.rebuild hold openbao|vault [SIZE]  # start the store and a cluster, by default of 1, until Ctrl-C
-    python -m lab.rebuild protect        # run protect_vault, which writes the kit
+    python -m lab.rebuild protect [RPO]  # run protect_vault, which writes the kit
     python -m lab.rebuild lose           # delete the hosts and the operator's home, and keep a copy of the kit
     python -m lab.rebuild lose-kms       # stop the KMS of Vault's seal permanently
     python -m lab.rebuild blank N        # replace the hosts with N blank ones, and write vault-kit/new-hosts
@@ -59,7 +59,7 @@ def _issue_certificates(world):
 
 
 COMMANDS = {
-    "protect": lambda world: world.protect().output,
+    "protect": lambda world, rpo="": world.protect(vault_rpo=rpo).output,
     "lose": lambda world: world.lose(),
     "lose-kms": lambda world: world.lab.moto.stop(),
     "blank": lambda world, count: world.blank(int(count)),

@@ -36,6 +36,8 @@ BESIDE_KIT = (NEW_HOSTS, "vault-recovery", "__pycache__")
 """Names in the kit's directory that are no part of the kit."""
 
 _LARGE_BYTES = 16 << 20
+_READ_CAPABILITY = "--cap-add=DAC_READ_SEARCH"
+"""Unlike a machine, a container cannot give this to the service that archives the Raft log."""
 _STRIP = "rm -f /usr/bin/openssl /etc/apt/sources.list /etc/apt/sources.list.d/*"
 _WRITE = 'while [ $# -gt 0 ]; do mkdir -p "${1%/*}"; printf %s "$2" > "$1"; shift 2; done'
 _SSH_CONFIG = """\
@@ -130,13 +132,14 @@ class World:
             "vault_kit_password": KIT_PASSWORD,
         }
 
-    def protect(self):
+    def protect(self, **variables):
         """Run protect_vault. Only Vault's run gets the key shares, for the escrow snapshot."""
         run = self.start(
             *("-i", "inventory", "custodes.security_dr.protect_vault"),
             cwd=self.home,
             vault_key_shares=[] if self.has_own_pki else self.shares,
             **self.protection,
+            **variables,
         )
         return check(run.finish())
 
@@ -266,7 +269,7 @@ class World:
 
     def _add_hosts(self, prefix, count, inventory, options):
         for number in range(1, count + 1):
-            host = self._network.add(f"{prefix}-{number}.{DOMAIN}", options)
+            host = self._network.add(f"{prefix}-{number}.{DOMAIN}", [*options, _READ_CAPABILITY])
             self.run(host, _STRIP)
             with self.ssh_config.open("a") as config:
                 config.write(f"Host {host.name}\n  HostName {host.address}\n")

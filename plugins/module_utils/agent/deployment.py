@@ -17,12 +17,13 @@ from ..base.paths import set_up_directory
 from ..node import agent_environment as environment
 from ..node.agent_files import SavedFile, restore_files
 from ..node.agent_jobs import SECRET_ID, Job, RestoreTestJob
-from ..node.agent_units import AGENT
+from ..node.agent_units import AGENT, name_raft_log_service
 from ..node.packages import install_package
 from ..offline.sandbox import find_obstacle
 from ..vault.sites import write_site
 from . import zipapp
-from .desired_state import CONFIG_DIRECTORY, DesiredState, File, Host
+from .desired_state import CONFIG_DIRECTORY, UNITS_DIRECTORY, DesiredState, File, Host
+from .log_service import remove_log_service
 from .removal import remove_agent
 from .service import CommandRunner, Outcome, Service
 from .snapshot_service import SnapshotService
@@ -84,13 +85,29 @@ class Deployment:
         return stored.decode(errors="replace") == snapshot["credentials"][SECRET_ID]
 
     def roll_back(self, saved: Mapping[str, SavedFile]) -> None:
-        """Put the files of an earlier inspection back. Raises FileError."""
+        """Put the files of an earlier inspection back. Raises FileError and ServiceError."""
+        log_services = self._remove_new_log_services(saved)
         self.changes += restore_files(saved, self.root)
         names = [os.path.basename(path) for path in self.changes if path.endswith(".timer") and path not in saved]
         if names:
             self._run_program(["systemctl", "disable", "--now", *names])
         if self.changes:
             self._run_program(["systemctl", "daemon-reload"])
+        if self.changes and log_services:
+            self._run_program(["systemctl", "enable", *log_services])
+            self._run_program(["systemctl", "restart", *log_services])
+
+    def _remove_new_log_services(self, saved: Mapping[str, SavedFile]) -> list[str]:
+        """Return the services that archived the Raft log before this run, and remove the others."""
+        host, earlier = Host(self.root), []
+        for file in host.path(CONFIG_DIRECTORY).glob("**/snapshot.json"):
+            config = host.read_config(str(file.relative_to(self.root)))
+            service = name_raft_log_service(config.get("name") or "")
+            if str(host.path(f"{UNITS_DIRECTORY}/{service}")) in saved:
+                earlier.append(service)
+            else:
+                self.changes += remove_log_service(config, self.run, host)
+        return earlier
 
     def remove(self, job: Mapping[str, str]) -> None:
         """Remove the agent with the job's ``name``, which the caller has found. Raises ServiceError and FileError."""

@@ -15,7 +15,7 @@ from ..base.files import write_json
 from ..base.journal import read_last_run
 from ..base.paths import remove_file
 from ..base.untrusted import load_json
-from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND, RESTORE_TEST_REQUEST
+from ..node.agent_units import AGENT, RESTORE_TEST, RESTORE_TEST_COMMAND, RESTORE_TEST_REQUEST
 from .restore_test import SKIPPED
 from .service import CommandRunner
 
@@ -63,6 +63,14 @@ def prove(run: CommandRunner, host: str) -> Verdict:
         return Verdict("")
     problem = report["problem"] if report != previous else journal or error
     return Verdict(f"Not proven: the restore test on {host} has failed. {problem}", has_failed=True)
+
+
+def prove_log(run: CommandRunner, host: str, config_file: str) -> Verdict:
+    """Prove the archive of the Raft log. The text is empty if another node ships it."""
+    status, out, error = run([AGENT, "raft-log", "--config", config_file, "--prove"], {})
+    if status:
+        return Verdict(f"The log archive is not proven on {host}: {(error or out).strip()}", has_failed=True)
+    return Verdict("The log archive is proven: a snapshot plus its log gave the next snapshot.")
 
 
 def _read_report(run: CommandRunner) -> dict[str, Any]:

@@ -17,6 +17,7 @@ from ..node.agent_environment import HOME
 from ..node.agent_jobs import ADDED_STORES, SECRET_ID
 from ..node.agent_units import AGENT, RESTORE_TEST
 from .desired_state import CONFIG_DIRECTORY, DesiredState, Host
+from .log_service import remove_log_service
 from .service import CommandRunner, Service
 
 
@@ -28,7 +29,8 @@ def remove_agent(name: str, run: CommandRunner, root: str = "/") -> list[str]:
         _describe("restore-test", (RESTORE_TEST, "custodes-restored-cleanup"), CONFIG_DIRECTORY),
         _describe("snapshot", (f"custodes-snapshot{suffix}", f"custodes-standby{suffix}"), directory),
     )
-    changes = []
+    config = host.read_config(f"{directory}/snapshot.json")
+    changes = remove_log_service({**config, "name": name}, run, host)
     for desired in services:
         if host.path(desired.config_file).exists():
             changes += Service(desired, run, root).uninstall(purge=True).changes

@@ -38,7 +38,7 @@ def check_service_files(unit_file: Path, unit: str, config: Mapping[str, Any]) -
         return user
     is_restricted = user != "root" or not re.search("CAP_DAC_|~", settings.get("CapabilityBoundingSet", "~"))
     problems = []
-    for option, path in dict.fromkeys(_find_paths(config)):
+    for option, path in dict.fromkeys(find_paths(config)):
         start = f"{unit_file.name} cannot read {path} (option {option}):"
         if hidden := _find_hidden(path, settings):
             problems.append(f"{start} {hidden}. Use another directory, such as /etc/custodes.")
@@ -49,7 +49,7 @@ def check_service_files(unit_file: Path, unit: str, config: Mapping[str, Any]) -
     return user
 
 
-def _find_paths(config: Any) -> Iterator[tuple[str, str]]:
+def find_paths(config: Any) -> Iterator[tuple[str, str]]:
     """Yield each option that names a file or the directory of a store, with its absolute path."""
     if isinstance(config, Mapping):
         paths = {name: config.get(name) for name in _FILE_OPTIONS}
@@ -61,7 +61,7 @@ def _find_paths(config: Any) -> Iterator[tuple[str, str]]:
         yield from ((name, path) for name, path in paths.items() if isinstance(path, str) and os.path.isabs(path))
         config = list(config.values())
     for item in config if isinstance(config, list) else ():
-        yield from _find_paths(item)
+        yield from find_paths(item)
 
 
 def _find_hidden(path: str, settings: Mapping[str, str]) -> Optional[str]:

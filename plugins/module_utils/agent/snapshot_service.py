@@ -19,10 +19,11 @@ from ..base.journal import read_last_run
 from ..base.service_paths import Permissions, ensure_directory
 from ..node.agent_environment import INTERPRETER
 from ..node.agent_jobs import SnapshotJob
-from ..node.agent_units import AGENT, SNAPSHOT_USER
+from ..node.agent_units import AGENT, SNAPSHOT_USER, name_raft_log_service
 from ..vault.sites import STAGE_DIRECTORY
 from . import zipapp
 from .desired_state import DesiredState, File
+from .log_service import remove_log_service
 from .service import CommandRunner, Outcome, Service
 from .snapshot import LOGIN_FAILED
 
@@ -46,18 +47,40 @@ class SnapshotService(Service):
         """Install the agent, and verify it. `has_changed` counts as a change. Raises ServiceError and FileError."""
         self._create_user()
         outcome = self.install(verify=False)
+        has_changed = has_changed or bool(outcome.changes)
+        try:
+            ran = self._take_snapshot(has_changed=has_changed)
+        finally:
+            # The installation may have stopped this service, and a failed snapshot must not leave it so.
+            self._update_log_service(has_changed=has_changed)
+        return outcome._replace(ran=ran, changes=list(dict.fromkeys(self._changes)))
+
+    def _update_log_service(self, *, has_changed: bool) -> None:
+        config = self.desired.config
+        if "raft_log" not in config:
+            self._changes += remove_log_service(config, self._run, self.host, writes=not self._check_mode)
+            return
+        service = name_raft_log_service(config["name"])
+        state = self._read_unit_properties()[service]
+        if state.get("UnitFileState") != "enabled":
+            self._apply_change(f"{service} enabled", self._systemctl, "enable", service)
+        if has_changed or state.get("ActiveState") != "active":
+            self._apply_change(f"{service} started", self._systemctl, "restart", service)
+
+    def _take_snapshot(self, *, has_changed: bool) -> bool:
+        """Return whether the agent had to be verified."""
         job = self._job
         if self._check_mode or not job["verify"]:
-            return outcome
+            return False
         backup = self.desired.service
         has_failed = self._read_unit_properties()[backup].get("Result") != "success"
-        runs = bool(outcome.changes) or has_changed or has_failed or job["is_requested"]
+        runs = has_changed or has_failed or job["is_requested"]
         if runs:
             previous = self._read_last_snapshot()
             self._start(backup)
             newest = self._read_last_snapshot()
             self.stored = "" if newest == previous else newest
-        return outcome._replace(ran=runs)
+        return runs
 
     def _read_last_snapshot(self) -> str:
         """Return the name of the last snapshot that the agent has verified in a store, or ""."""

@@ -78,6 +78,7 @@ class Plan:
         starting_deadline: seconds for which Kubernetes still starts a run that it has missed.
         destinations: the stores, each with its retention.
         warnings: settings that endanger the objective or the stores.
+        log_rpo: see `Objective.log`.
     """
 
     on_calendar: str = "*-*-* 02:00:00"
@@ -91,6 +92,7 @@ class Plan:
     config: Options = field(default_factory=dict)
     destinations: Sequence[Options] = ()
     warnings: Sequence[str] = ()
+    log_rpo: float | None = None
 
 
 @dataclass(frozen=True)
@@ -118,6 +120,14 @@ class Deployed:
         return next((one.get("retention") or {} for one in same), None)
 
 
+def explain_refusal(reason: str) -> str:
+    """Return the error for an objective that needs the archive of the Raft log."""
+    return (
+        f"Cannot archive the Raft log, which a vault_rpo below 2m needs: {reason}. "
+        "To use only snapshots, set vault_rpo to 2m or more."
+    )
+
+
 def derive_plan(
     rpo: object,
     now: datetime,
@@ -135,7 +145,8 @@ def derive_plan(
     Raises:
         ConfigError: the objective is invalid.
     """
-    seconds = Objective.read(rpo).snapshots
+    objective = Objective.read(rpo)
+    seconds = objective.snapshots
     if seconds is None:
         return Plan(destinations=destinations)
     interval, nightly = get_interval(seconds), Plan()
@@ -165,6 +176,7 @@ def derive_plan(
         config={"rpo": seconds},
         destinations=stores,
         warnings=_list_warnings(destinations, stores, seconds, delay),
+        log_rpo=objective.log,
     )
 
 

@@ -40,7 +40,7 @@ Install the Python packages, with Python 3.11 or newer:
 
 Put variables of your own in `group_vars/all/local.yml`.
 For an older snapshot, add `-e vault_recovery_snapshot=previous`.
-
+{log}
 ## Commands
 
 {commands}
@@ -57,6 +57,10 @@ The runbooks are in `{copy}/{runbooks}`.
 Keep a copy outside of Vault and its site, and the password in another place. With enough key shares, the kit gives
 access to every secret. Run protect_vault again when the version, the nodes, the store or the CA change. It says when
 the copies must be replaced.
+"""
+_LOG = """\
+A recovery also replays the archived Raft log, up to its last second. For the state at an earlier second, add
+`-e vault_recovery_snapshot=2027-01-04T14:03:06Z`. The list of the snapshots shows the recoverable periods.
 """
 _ONTO_NODES = """\
 If the cluster is lost, start empty nodes, and run this command in this directory. It asks for the kit's password.
@@ -109,6 +113,7 @@ def format_page(content: Content, saved: SavedServers) -> str:
         id=request.cluster_id,
         seal=request.seal,
         stores=", ".join(map(_name_store, content.stores)),
+        log=_LOG if any("log_key" in store for store in content.stores) else "",
         sites=_describe_sites(content),
         login="only reads, and switches the sites" if request.site_b else "only reads",
         spare=" Its spare login takes snapshots." if "vault_protect_spare_auth" in content.variables else "",

@@ -75,6 +75,7 @@ class FirstRuns(TypedDict, total=False):
         inspects_standby: report the staged snapshots.
         proves: run the restore test.
         is_forced: do that even if a node has recently passed.
+        log_config: prove the archive of the Raft log with this configuration file.
     """
 
     host: str
@@ -82,3 +83,4 @@ class FirstRuns(TypedDict, total=False):
     inspects_standby: bool
     proves: bool
     is_forced: bool
+    log_config: str

@@ -5,14 +5,17 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import PurePath
 
 from ..vault.sites import STAGE_DIRECTORY
 
 AGENT = "/usr/local/bin/custodes"
 SNAPSHOT_USER = "custodes-snapshot"
+RAFT_LOG = "custodes-raft-log"
 RESTORE_TEST = "custodes-restore-test"
 RESTORE_TEST_COMMAND = (AGENT, "restore-test", "--config", "/etc/custodes/restore-test.json")
 RESTORE_TEST_REQUEST = f"/run/{RESTORE_TEST}.requested"
@@ -26,6 +29,23 @@ _HARDENING = (
     *("RestrictRealtime=yes", "RestrictSUIDSGID=yes", "SystemCallArchitectures=native"),
     *("SystemCallFilter=@system-service", "SystemCallFilter=~@privileged @resources"),
 )
+_EMPTIED = ("/media", "/mnt", "/opt", "/srv", "/var")
+_OF_THE_AGENT = ("/opt/custodes", "/var/lib/ca-certificates", "/var/lib/sss/pipes", "/var/run")
+_PRIVATE = (
+    *("/boot", "/run/secrets", "/run/log", "/opt/vault/tls", "/opt/openbao/tls", "/etc/custodes/credentials"),
+    *(f"/etc/{name}" for name in ("shadow", "shadow-", "gshadow", "gshadow-", "krb5.keytab", "ssh", "credstore")),
+    *(f"/etc/{name}" for name in ("ssl/private", "pki/tls/private", "letsencrypt", "vault.d", "openbao")),
+)
+RAFT_LOG_LIMITS = (
+    *("CPUQuota=50%", "CPUWeight=20", "Nice=10", "MemoryMax=1G", "MemorySwapMax=0", "OOMScoreAdjust=500"),
+    *("IOWeight=20", "IOSchedulingClass=best-effort", "IOSchedulingPriority=7", "TasksMax=128"),
+)
+"""The server comes first. With the class idle, a busy server would keep the archive from meeting its objective."""
+
+
+def name_raft_log_service(name: str) -> str:
+    """Return the unit that archives the Raft log. `name` is the value of vault_snapshot_name."""
+    return f"{RAFT_LOG}-{name}.service" if name else f"{RAFT_LOG}.service"
 
 
 @dataclass(frozen=True)
@@ -81,11 +101,49 @@ class SnapshotUnits:
         )
         return {f"custodes-standby{self.suffix}.service": service, f"custodes-standby{self.suffix}.timer": timer}
 
-    def _format_service(self, purpose: Sequence[str], command: str, writable: Sequence[str]) -> str:
+    def format_raft_log(self, needed: Sequence[str], private: Sequence[str]) -> dict[str, str]:
+        """Return the service that archives the Raft log.
+
+        Args:
+            needed: the paths that it reads. It gets their parents, because a mount does not follow a replacement.
+            private: the paths with the server's secrets.
+        """
+        writable = [self.state_directory, *self.directories]
+        parents = {os.path.dirname(path) for path in needed}
+        emptied = [top for top in _EMPTIED if top not in (*parents, *writable)]
+        visible = {path for path in (*parents, *_OF_THE_AGENT) if any(_contains(top, [path]) for top in emptied)}
+        used = [*needed, *writable, self.config_file, AGENT, *_OF_THE_AGENT]
+        hidden = {path for path in (*_PRIVATE, *private) if not _contains(path, used)}
+        service = _format(
+            *self._format_start(["Description=Archive the Raft log of Vault", "StartLimitIntervalSec=0"]),
+            "Type=exec",
+            *self._format_command("raft-log"),
+            *("Restart=always", "RestartSec=2", "UMask=0077"),
+            *RAFT_LOG_LIMITS,
+            *_HARDENING,
+            "",
+            "# Only the server's user may read the Raft files. This capability reads any file, so the view is narrow.",
+            "CapabilityBoundingSet=CAP_DAC_READ_SEARCH",
+            "AmbientCapabilities=CAP_DAC_READ_SEARCH",
+            "ProtectSystem=strict",
+            *(f"TemporaryFileSystem={top}:ro" for top in emptied),
+            *(f"BindReadOnlyPaths={_quote_optional(path)}" for path in sorted(visible.difference(writable))),
+            *(f"BindPaths={_quote_optional(path)}" for path in (*writable, self._metrics_mount) if path),
+            *(f"InaccessiblePaths={_quote_optional(path)}" for path in sorted(hidden)),
+            "",
+            "[Install]",
+            "WantedBy=multi-user.target",
+        )
+        return {name_raft_log_service(self.suffix[1:]): service}
+
+    @property
+    def _metrics_mount(self) -> str:
         # The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd
         # cannot resolve. The service would then fail to start, so the unit names the directory itself.
-        metrics = re.sub(r"^/var/lib/prometheus/.*", "/var/lib/prometheus", self.metrics_directory)
-        return _format(
+        return re.sub(r"^/var/lib/prometheus/.*", "/var/lib/prometheus", self.metrics_directory)
+
+    def _format_start(self, purpose: Sequence[str]) -> list[str]:
+        return [
             "[Unit]",
             *purpose,
             "Wants=network-online.target",
@@ -93,11 +151,22 @@ class SnapshotUnits:
             *(f"RequiresMountsFor={directory}" for directory in self.directories),
             "",
             "[Service]",
-            "Type=oneshot",
+        ]
+
+    def _format_command(self, command: str) -> list[str]:
+        return [
             f"User={SNAPSHOT_USER}",
             f"Group={SNAPSHOT_USER}",
             f"ExecStart={AGENT} {command} --config {self.config_file}",
             *(f"LoadCredential={name}:{path}" for name, path in sorted(self.credentials.items())),
+        ]
+
+    def _format_service(self, purpose: Sequence[str], command: str, writable: Sequence[str]) -> str:
+        metrics = self._metrics_mount
+        return _format(
+            *self._format_start(purpose),
+            "Type=oneshot",
+            *self._format_command(command),
             f"TimeoutStartSec={self.timeout}",
             "UMask=0077",
             "Nice=10",
@@ -168,6 +237,15 @@ class RestoreTestUnits:
             ),
             "custodes-restored-cleanup.timer": _format_timer(cleanup, "OnCalendar=*:20"),
         }
+
+
+def _contains(directory: str, paths: Sequence[str]) -> bool:
+    return any(PurePath(path).is_relative_to(directory) for path in paths)
+
+
+def _quote_optional(path: str) -> str:
+    escaped = re.sub(r'(["\\])', r"\\\1", path).replace("%", "%%")
+    return f'"-{escaped}"'
 
 
 def _format_timer(description: str, *schedule: str) -> str:

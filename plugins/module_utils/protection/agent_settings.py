@@ -13,7 +13,8 @@ from datetime import datetime, timezone
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
-from ..backup.objective import Deployed, Plan, derive_plan
+from ..agent.service_files import find_paths
+from ..backup.objective import Deployed, Plan, derive_plan, explain_refusal
 from ..base.durations import WHOLE_SECONDS, format_duration, parse_duration
 from ..base.errors import ConfigError
 from ..node.agent_jobs import SECRET_ID, SPARE_SECRET_ID, SnapshotJob
@@ -21,11 +22,13 @@ from ..node.agent_needs import check_credential_support
 from ..node.agent_units import SnapshotUnits
 from ..stores.options import parse_stores
 from ..vault.snapshot_access import Access
-from .host import Facts
-from .storage import Options
+from .host import Facts, find_log_obstacle
+from .storage import Options, select_log_key
 
 PREFIX = "vault_snapshot_"
 SHARED_VARIABLES = ("vault_rpo", "vault_api_addr", "vault_product")
+DATA_PATH = "__vault_snapshot_data_path"
+"""With this variable, protect_vault names the data directory of a server that is stopped."""
 _STATE_DIRECTORY = "/var/lib/custodes/vault-snapshot"
 _Value = TypeVar("_Value")
 
@@ -55,6 +58,13 @@ def to_io_class(value: object) -> str:
     return str(value)
 
 
+def _to_days(value: object) -> int:
+    days = int(str(value)) if str(value).isdecimal() else 0
+    if not days:
+        raise ValueError("it must be a whole number of days, at least 1")
+    return days
+
+
 def _to_dict(value: object) -> Options:
     if not isinstance(value, Mapping):
         raise TypeError("it must be a dictionary")
@@ -75,6 +85,7 @@ _PARSERS: dict[str, Callable[[Any], Any]] = {
     "secret_id_ttl": WHOLE_SECONDS,
     "bound_cidrs": _to_list,
     "io_class": to_io_class,
+    "log_keep_days": _to_days,
 }
 """All other variables are text."""
 
@@ -90,6 +101,7 @@ class AgentSettings:
     heartbeat: Options
     only_on_leader: bool
     max_key_loss_percent: int
+    log_keep_days: int
     read_back_every: int
     first_byte_timeout: float
     seal_key_id: str
@@ -123,6 +135,11 @@ class AgentSettings:
     def suffix(self) -> str:
         """The end of the names of this agent's files and units."""
         return f"-{self.name}" if self.name else ""
+
+    @property
+    def config_directory(self) -> str:
+        """The directory of the configuration and of the credentials."""
+        return f"/etc/custodes/snapshot{self.suffix}" if self.name else "/etc/custodes"
 
     @property
     def directories(self) -> list[str]:
@@ -193,6 +210,7 @@ def list_defaults(variables: Mapping[str, Any], installed: Deployed) -> Options:
         "vault": {"url": variables.get("vault_api_addr", ""), "ca_cert": f"{ca_directory}/ca.pem"},
         "destinations": common_store or [directory],
         "max_key_loss_percent": 50,
+        "log_keep_days": 2,
         "approle_mount": "approle",
         "bound_cidrs": [],
         "secret_id_ttl": 0,
@@ -264,6 +282,22 @@ class Agent:
             )
         # A named agent that does not depend on the leader backs up another cluster than the one on this host.
         self.has_sites = is_in_site and (settings.only_on_leader or not settings.name)
+        self._log = self._plan_log(variables.get(DATA_PATH), deployed[0]) if self.plan.log_rpo else {}
+
+    def _plan_log(self, known_path: str | None, installed: Deployed) -> Options:
+        """Return the section raft_log of the configuration."""
+        settings, server = self.settings, self._facts["server"]
+        if not server:
+            previous = installed.config.get("raft_log") or {}
+            server = {"data_path": known_path or previous.get("data_directory", "")}
+        obstacle = find_log_obstacle(self._host, server)
+        if not settings.only_on_leader:
+            obstacle = f"the agent on {self._host} must run on a node, with vault_snapshot_only_on_leader"
+        if not (obstacle or any(map(select_log_key, settings.destinations))):
+            obstacle = "no destination has a log_key. Run protect_vault, which gives one to the nodes and to the kit"
+        if obstacle:
+            raise ConfigError(explain_refusal(obstacle))
+        return {"data_directory": server["data_path"], "rpo": self.plan.log_rpo, "keep_days": settings.log_keep_days}
 
     @property
     def access(self) -> Access:
@@ -303,7 +337,7 @@ class Agent:
     def build_job(self, role_id: str, secret_id: str, *, checks_login: bool, is_requested: bool) -> SnapshotJob:
         """Return the job. `role_id` and `secret_id` count only if `access` creates the login."""
         settings, credentials = self.settings, {name: str(value) for name, value in self.settings.credentials.items()}
-        directory = f"/etc/custodes/snapshot{settings.suffix}" if settings.name else "/etc/custodes"
+        directory = settings.config_directory
         vault = settings.vault
         if settings.lacks_login:
             login = {"auth_method": "approle", "mount_point": settings.approle_mount, "role_id": role_id}
@@ -322,11 +356,21 @@ class Agent:
             io_class=settings.io_class,
             has_objective=bool(self.plan.config),
         )
+        config = self._build_config(vault)
+        unit_files = units.format_snapshot()
+        if self.has_sites:
+            unit_files.update(units.format_standby())
+        if self._log:
+            files = [path for option, path in find_paths(config) if option != "path"]
+            private = self._facts["server"].get("private_paths", [])
+            # The parent of the interpreter's directory has its library.
+            needed = [self._log["data_directory"], os.path.dirname(settings.python), *files]
+            unit_files.update(units.format_raft_log(needed, private))
         return {
             "directory": directory,
-            "config": self._build_config(vault),
+            "config": config,
             "credentials": credentials,
-            "units": {**units.format_snapshot(), **(units.format_standby() if self.has_sites else {})},
+            "units": unit_files,
             "directories": settings.directories,
             "home": _STATE_DIRECTORY if settings.name else settings.state_directory,
             "checks_login": checks_login,
@@ -346,4 +390,6 @@ class Agent:
             config["metrics_file"] = f"{settings.metrics_directory}/vault_snapshot{settings.suffix}.prom"
         if self.has_sites:
             config["site_host"] = self._host
+        if self._log:
+            config["raft_log"] = self._log
         return {**config, **self.plan.config}

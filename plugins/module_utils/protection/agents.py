@@ -11,10 +11,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from ..backup.objective import Objective
 from ..base.errors import ProtectionError
 from ..kit.content import read_certificates
 from ..node.agent_jobs import ADDED_STORES, SECRET_ID, SPARE_SECRET_ID
-from ..stores.credentials import CREDENTIALS
+from ..stores.credentials import CREDENTIALS, drop_credentials
 from ..stores.options import parse_stores
 from ..vault.own_objects import AUTH_MOUNT, CANARY, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
 from . import agent_settings, restore_test_settings, storage
@@ -33,7 +34,7 @@ VARIABLES = (
     *("ansible_host", "vault_snapshot_requirements", "vault_snapshot_wheels"),
 )
 """The variables of a host that protect_vault reads."""
-_INHERITED = (*KEPT, "destinations", "metrics_file")
+_INHERITED = (*KEPT, "destinations", "metrics_file", "raft_log")
 HEARTBEAT_URL = "heartbeat-url"
 
 
@@ -54,8 +55,14 @@ def list_installed(host: Host) -> list[Options]:
 def list_own_stores(host: Host) -> list[Options]:
     """Return the destinations that the user has chosen without vault_store."""
     if "vault_snapshot_destinations" in host.variables:
-        return parse_stores(host.variables["vault_snapshot_destinations"], "vault_snapshot_destinations")
+        chosen = parse_stores(host.variables["vault_snapshot_destinations"], "vault_snapshot_destinations")
+        return [_add_log_key(store, storage.find_same(store, list_installed(host)) or {}) for store in chosen]
     return [store for store in list_installed(host) if storage.get_label(store) not in host.facts["added_stores"]]
+
+
+def _add_log_key(destination: Options, source: Options) -> Options:
+    """The inventory does not have the key that protect_vault has generated."""
+    return destination if storage.select_log_key(destination) else {**destination, **storage.select_log_key(source)}
 
 
 def list_current_stores(host: Host) -> list[Options]:
@@ -109,6 +116,8 @@ def _list_kept(host: Host) -> Options:
     values = {name: config[name] for name in KEPT if config.get(name) not in (None, "")}
     if config:
         values["metrics_directory"] = str(config.get("metrics_file") or "").rpartition("/")[0]
+    if days := (config.get("raft_log") or {}).get("keep_days"):
+        values["log_keep_days"] = days
     return values
 
 
@@ -129,7 +138,8 @@ def keep_protection(host: Host) -> Options:
     config = host.facts["configs"]["snapshot"]
     installed = config.get("vault") or {}
     added = [store for store in list_installed(host) if storage.get_label(store) in host.facts["added_stores"]]
-    if not added and installed.get("mount_point") != AUTH_MOUNT:
+    objective = Objective.from_config(config)
+    if not (added or objective.log) and installed.get("mount_point") != AUTH_MOUNT:
         return dict(host.variables)
     own, own_stores = _get_own(host, agent_settings.PREFIX), list_own_stores(host)
     vault = own.get("vault") or installed
@@ -137,7 +147,7 @@ def keep_protection(host: Host) -> Options:
         vault = {**installed, **vault}
     destinations = [*own_stores, *(store for store in added if not storage.find_same(store, own_stores))]
     values = {**_list_kept(host), **own, "vault": vault, "destinations": destinations}
-    return {"vault_rpo": config.get("rpo"), **host.variables, **_add_credentials(values, own, _get_credentials(host))}
+    return {"vault_rpo": objective.seconds, **host.variables, **_add_credentials(values, own, _get_credentials(host))}
 
 
 def plan_agent(
@@ -224,6 +234,9 @@ def _plan_destinations(
             added.append(storage.get_label(store))
         elif may_update and storage.merge(resolve(host, same), store) != resolve(host, same):
             destinations[destinations.index(same)] = convert_store(store, same, files, secrets)
+        elif store.get(storage.LOG_KEY):
+            keyed = storage.for_agent(drop_credentials(store), secrets)
+            destinations[destinations.index(same)] = _add_log_key(same, keyed)
     files[ADDED_STORES] = json.dumps({"format": 1, "stores": added}) + "\n"
     return destinations
 

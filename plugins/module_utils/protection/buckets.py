@@ -18,7 +18,7 @@ from ..stores.s3_encryption import is_chosen, list_choices, open_for_tests, read
 from ..stores.sdk import SdkStore
 from .storage import Options, get_label
 
-_OF_THE_CONTROLLER = ("profile", "ca_cert", "age_identity")
+_OF_THE_CONTROLLER = ("profile", "ca_cert", "age_identity", "log_key")
 _READ_ACTIONS = ("s3:ListBucket", "s3:ListBucketVersions", "s3:GetObject", "s3:GetObjectVersion", "kms:Decrypt")
 _PARTITIONS = {"cn-": "aws-cn", "us-gov-": "aws-us-gov", "eusc-": "aws-eusc"}
 _OTHER_ACCOUNT = (

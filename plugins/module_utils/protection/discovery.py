@@ -11,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ..backup.objective import Objective
 from ..base.errors import CustodesError
 from ..base.files import new_file
 from ..base.paths import make_directory
@@ -84,7 +85,7 @@ def read_agents(hosts: Sequence[Host], directory: Path | None) -> Backup:
     stores: list[Options] = []
     rpo = None
     for host in hosts:
-        rpo = rpo or host.facts["configs"]["snapshot"].get("rpo")
+        rpo = rpo or Objective.from_config(host.facts["configs"]["snapshot"]).seconds
         for installed in agents.list_installed(host):
             if not storage.find_same(installed, stores):
                 stores.append(_for_controller(host, installed, directory))

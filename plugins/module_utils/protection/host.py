@@ -26,14 +26,14 @@ from ..node.agent_jobs import ADDED_STORES, SECRET_ID
 from ..node.agent_needs import has_fapolicyd, read_systemd_version
 from ..node.agent_units import RESTORE_TEST_COMMAND
 from ..node.own_addresses import list_own_addresses
-from ..node.server_config import read_configuration
+from ..node.server_config import list_config_paths, read_configuration
 from ..node.server_process import find_data_directory, find_server_unit
 from ..node.server_seal import get_program, read_audit_config, read_plugin_config, read_seals
 from ..offline.sandbox import find_obstacle
 from ..snapshot.manifest import Manifest
 from ..stores import open_store
 from ..stores.options import parse_stores
-from ..vault.configuration import Configuration
+from ..vault.configuration import Configuration, is_true
 from ..vault.products import parse_version, read_variable
 from ..vault.sites import RECORD_FILE, STAGE_DIRECTORY
 
@@ -51,6 +51,8 @@ class Server(TypedDict, total=False):
         plugin_config, audit_config: parts of the server's configuration, as HCL.
         config_problem: why the configuration cannot be read, or "". The values from it are then unknown.
         is_in_container: whether the paths of the server mean other files on this host.
+        has_wal: whether the log is in the format of raft_wal.
+        private_paths: the files and directories with its configuration and its keys.
     """
 
     service: str
@@ -66,6 +68,8 @@ class Server(TypedDict, total=False):
     config_problem: str
     is_in_container: bool
     has_auto_join: bool
+    has_wal: bool
+    private_paths: list[str]
 
 
 class Facts(TypedDict, total=False):
@@ -111,6 +115,15 @@ def hide_secrets(facts: Facts) -> Facts:
     server.pop("plugin_config", None)
     server.pop("audit_config", None)
     return {**facts, "configs": {}, "credentials": {}, "files": {}, "server": server}
+
+
+def find_log_obstacle(host: str, server: Server) -> str:
+    """Return why an agent cannot read the Raft log of its host's server, or ""."""
+    if server.get("has_wal"):
+        return f"{host} uses raft_wal, and the agent reads only raft.db"
+    if not server.get("data_path"):
+        return f"no running server was found on {host} whose Raft files the host can see"
+    return ""
 
 
 def inspect_host(options: Mapping[str, Any], run: Run) -> Facts:
@@ -228,11 +241,14 @@ def _inspect_server(run: Run, service: str | None, port: int) -> Server:
     is_same_program = False
     with suppress(OSError):
         is_same_program = os.path.samefile(f"/proc/{process.pid}/root{program}", program)
+    data_path = find_data_directory(process) or ""
+    wants_wal = is_true(config.raft_options.get("raft_wal"))
+    has_wal_files = bool(data_path) and os.path.isdir(f"{data_path}/raft/wal")
     return {
         "service": unit,
         "program": program,
         "port": port,
-        "data_path": find_data_directory(process) or "",
+        "data_path": data_path,
         "api_addr": read_variable(process.environment, "API_ADDR") or config.api_addr,
         "node_id": read_variable(process.environment, "RAFT_NODE_ID") or str(config.raft_options.get("node_id", "")),
         "seals": {kind: seal.public_options for kind, seal in seals.items()},
@@ -242,4 +258,15 @@ def _inspect_server(run: Run, service: str | None, port: int) -> Server:
         "config_problem": config_problem,
         "is_in_container": not is_same_program,
         "has_auto_join": config.has_auto_join,
+        "has_wal": wants_wal or has_wal_files,
+        "private_paths": _list_private_paths(process.arguments, config),
     }
+
+
+def _list_private_paths(arguments: Sequence[str], config: Configuration) -> list[str]:
+    paths = list_config_paths(arguments)
+    paths += [os.path.dirname(path) for path in paths if os.path.isfile(path)]
+    paths += [str(listener.options.get("tls_key_file")) for listener in config.list_stanzas("listener")]
+    of_seals = [str(value) for seal in config.list_stanzas("seal") for value in seal.options.values()]
+    paths += [value.removeprefix("file://") for value in of_seals if value.startswith("file://")]
+    return sorted({os.path.normpath(path) for path in paths if os.path.isabs(path) and path.isprintable()})

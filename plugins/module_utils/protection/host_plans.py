@@ -14,7 +14,7 @@ from ..vault.own_objects import RESTORE_TEST
 from ..vault.seal import METADATA_SERVICE
 from ..vault.sites import SiteRecord
 from . import access, agents, restore_test_settings
-from .agent_settings import Agent
+from .agent_settings import DATA_PATH, Agent
 from .nodes import Host
 from .observation import Cluster
 from .own_connection import find_client_certificate, without_client_certificate
@@ -133,12 +133,18 @@ class HostPlanner:
         )
         variables = {"vault_rpo": site.rpo, "vault_api_addr": url, **planned["variables"]}
         is_stopped = is_node and host.name not in self._plan.cluster.nodes
+        if is_stopped and site.objective.log:
+            variables[DATA_PATH] = self._servers[host.name].get("vault_recovery_data_path")
         if is_stopped and not has_bucket(answers.stores, site.agents):
             # The host may find no snapshot. The plan and the assessment say so, and the kit is still needed.
             variables["vault_snapshot_verify"] = False
         Agent(host.name, variables, host.facts)
         return HostPlan(
-            snapshot=variables, files=planned["files"], is_requested=self._plan.needs_snapshot, planned_at=self._now
+            snapshot=variables,
+            files=planned["files"],
+            is_requested=self._plan.needs_snapshot,
+            planned_at=self._now,
+            proves_log=bool(site.objective.log) and not is_stopped,
         )
 
     def _plan_restore_test(self, host: Host, files: dict[str, str], agent: Options) -> Options:

@@ -18,8 +18,8 @@ from ..backup.escrows import Escrow, Fit, compare_keys, find_best, list_escrows,
 from ..backup.fetch import preview
 from ..backup.history import EMPTY, History, judge_newest, read_history
 from ..backup.lineage import Relation, identify, identify_cluster, relate
+from ..backup.objective import Objective
 from ..backup.proven import Standing
-from ..backup.schedule import read_rpo
 from ..base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
 from ..node.agent_needs import FAPOLICYD_ADVICE
 from ..snapshot.passport import get_passport
@@ -77,6 +77,7 @@ class Cluster:
         peer_count: the number of its nodes, or 0 if no login may read it yet.
         server: the settings of a node that shows the seal.
         audit_logs: the files of the audit devices.
+        voters: the IDs of the nodes that can become the leader.
     """
 
     health: NodeHealth
@@ -85,6 +86,7 @@ class Cluster:
     server: Server
     audit_logs: Sequence[str]
     notes: Sequence[str]
+    voters: Sequence[str] = ()
 
     @property
     def seal_type(self) -> str:
@@ -173,7 +175,7 @@ def check_site(site: Site, client: VaultClient) -> None:
     if restricted := [host.name for host in site.agents if host.facts.get("has_fapolicyd")]:
         site.say(f"WARNING: On {', '.join(restricted)}, {FAPOLICYD_ADVICE}")
     check_namespace(client)
-    read_rpo(site.rpo, "vault_rpo")
+    Objective.read(site.rpo)
     health = read_health(client, use_token=False)
     if not health.serving:
         raise ProtectionError(health.problem or f"{health.url} is {health.state}.")
@@ -206,7 +208,8 @@ def observe_cluster(site: Site, reader: Reader) -> Cluster:
         )
     servers = (host.facts["server"] for host in site.nodes)
     server = next((server for server in servers if seal_type in server.get("seals", {})), Server())
-    return Cluster(health, nodes, len(peers), server, reader.read(_read_audit_logs) or [], notes)
+    voters = [peer["node_id"] for peer in peers if peer["voter"]]
+    return Cluster(health, nodes, len(peers), server, reader.read(_read_audit_logs) or [], notes, voters)
 
 
 def _read_members(reader: Reader) -> list[dict[str, Any]]:

@@ -12,9 +12,9 @@ from typing import Any
 
 from ..assessment.fixes import format_span
 from ..backup.escrows import Fit
-from ..backup.schedule import HOUR, get_interval, read_rpo
+from ..backup.schedule import HOUR, get_interval
 from ..stores.credentials import has_credentials
-from . import access, agents, storage
+from . import access, agents, log_archive, storage
 from .agent_settings import to_bool
 from .nodes import Host
 from .observation import Cluster, Protection
@@ -171,6 +171,7 @@ class Plan:
         labels = [storage.get_label(store) for store in stores]
         where = ", ".join(host.name for host in site.agents) or "a CronJob"
         yield f"Take snapshots on {where} into {', '.join(labels)} {self._describe_schedule()}"
+        yield from log_archive.describe(site)
         if self.answers.heartbeat_url:
             yield "Call the heartbeat URL after each backup. It has just accepted a test call"
         dropped = {label for host in site.agents for label in host.facts["added_stores"]} - set(labels)
@@ -203,12 +204,13 @@ class Plan:
     def _describe_schedule(self) -> str:
         if self.site.agents and (own := self.site.settings.get("vault_snapshot_on_calendar")):
             return f"on the schedule {own}"
-        rpo = read_rpo(self.site.rpo, "vault_rpo")
+        rpo = self.site.objective.snapshots
         if rpo is None:
             return "every night"
         interval = get_interval(rpo)
         count, unit = (interval // 60, "minute") if interval < HOUR else (interval // HOUR, "hour")
-        return f"every {unit if count == 1 else f'{count} {unit}s'}, so that at most {format_span(rpo)} are lost"
+        schedule = f"every {unit if count == 1 else f'{count} {unit}s'}"
+        return schedule if self.site.objective.log else f"{schedule}, so that at most {format_span(rpo)} are lost"
 
     def iter_notes(self) -> Iterator[str]:
         """Yield what the user must know after the run."""

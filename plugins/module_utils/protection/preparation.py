@@ -13,14 +13,13 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from ..backup.schedule import read_rpo
 from ..base.errors import ProtectionError, VaultError
 from ..offline import sandbox
 from ..vault import approle
 from ..vault.client import VaultClient
 from ..vault.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ..vault.products import OPENBAO
-from . import access, agents, cronjob, own_connection, proof, saved_agent, storage
+from . import access, agents, cronjob, log_archive, own_connection, proof, saved_agent, storage
 from .access import Logins
 from .former_hosts import plan_cleanup
 from .host_plans import HostPlanner, ask_test_node
@@ -85,6 +84,7 @@ class Preparation:
         password, kit = self.interview.open_kit(str(cluster.health.cluster_id))
         if site.is_in_kit:
             site = self._site = saved_agent.recall(site, kit)
+        log_archive.check(site, cluster)
         answers = self._ask_required(cluster, password, kit)
         protection = observe_protection(site, reader, cluster, answers.kit, answers.stores)
         if protection.lacks_canary and access.WRITE_CANARY not in changes:
@@ -114,6 +114,8 @@ class Preparation:
             )
         self._require_answers(is_enough_for_a_plan=bool(stores))
         stores = [choice.check(store, cluster) for store in stores]
+        stores = log_archive.add_key(site, kit, stores)
+        interview.secrets += [store.get(storage.LOG_KEY) for store in stores]
         kit_key = choice.find_kit_key(stores)
         self._require_answers(is_enough_for_a_plan=True)
         return Answers(password, kit, stores, kit_key, test_nodes, image)
@@ -159,6 +161,7 @@ class Preparation:
         if plan.changes and not plan.cluster.peer_count:
             # The backup's login exists now, and can read what the administrator may not.
             cluster = observe_cluster(site, reader)
+            log_archive.check(site, cluster)
             placement = choose_placement(site, cluster, plan.answers.stores[0], self._tester_problems)
             plan = replace(plan, cluster=cluster, placement=placement)
         logins = self._issue_logins(plan)
@@ -168,14 +171,14 @@ class Preparation:
         return self._describe(plan, logins, max(times))
 
     def _issue_logins(self, plan: Plan) -> Logins:
-        """Return all logins. The kit gets the new ones immediately, so that each has a holder if the run fails."""
+        """Return all logins. The kit gets new logins and a new log key immediately, in case the run fails."""
         admin, issued = self._reader.admin, dict[str, access.Login]()
         try:
             for role in plan.protection.missing_roles:
                 issued[role] = access.issue_login(admin, role)
                 self.interview.secrets.append(issued[role]["secret_id"])
             logins = {**plan.protection.logins, **issued}
-            if issued:
+            if issued or log_archive.keep_key(plan.answers.kit, plan.answers.stores):
                 self._save_logins(plan, logins)
         except BaseException:
             for role, login in issued.items():
@@ -190,6 +193,7 @@ class Preparation:
         if plan.answers.kit:
             # Until the agents have changed, the snapshots are where the existing kit says.
             new = {name: value for name, value in kit["variables"].items() if name in (*LOGINS.values(), PREVIOUS)}
+            new.update(log_archive.keep_key(plan.answers.kit, plan.answers.stores))
             kit["variables"] = {**plan.answers.kit, **new}
         self._site.write_kit(plan.answers.password, kit)
 
@@ -213,7 +217,7 @@ class Preparation:
             connection=self._admin,
             stores=list(answers.stores),
             escrow_stores=list_escrow_stores(site, answers.kit),
-            rpo=read_rpo(site.rpo, "vault_rpo"),
+            rpo=site.objective.seconds,
             nodes=[host.name for host in site.nodes],
             agents=[host.name for host in site.agents],
             notes=[*plan.iter_notes(), *([job.next_step] if job else [])],

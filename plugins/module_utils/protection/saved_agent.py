@@ -71,6 +71,8 @@ def save(site: Site, plans: Mapping[str, HostPlan], first_store: Options) -> Opt
         stores={storage.get_label(store): _select_backup_options(store) for store in agent.plan.destinations},
         has_key=has_credentials(first_store),
     )
+    if agent.plan.log_rpo:
+        saved.config[f"{PREFIX}log_keep_days"] = agent.settings.log_keep_days
     heartbeat = agents.resolve(replace(host, variables=plan.snapshot or {}), agent.settings.heartbeat)
     # This file is lost with the host.
     heartbeat.pop("ca_cert", None)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from ..backup.objective import Objective
 from . import cronjob
 from .nodes import Host
 from .second_site import SecondSite
@@ -74,8 +75,19 @@ class Site:
 
     @property
     def rpo(self) -> Any:
-        """The objective as the user has given it."""
-        return self.settings.get("vault_rpo", DEFAULT_RPO)
+        """The objective as the user has given it. A run without the variable must not turn the log archive off."""
+        return self.settings.get("vault_rpo", self.installed_log_rpo or DEFAULT_RPO)
+
+    @property
+    def objective(self) -> Objective:
+        """The meaning of `rpo`. Raises ConfigError."""
+        return Objective.read(self.rpo)
+
+    @property
+    def installed_log_rpo(self) -> str:
+        """The objective with which an agent archives the Raft log, or ""."""
+        objectives = (Objective.from_config(host.facts["configs"]["snapshot"]) for host in self.agents)
+        return next((f"{objective.log:g}s" for objective in objectives if objective.log), "")
 
     @property
     def kit_directory(self) -> str:

@@ -19,6 +19,7 @@ from ..stores.s3_client import format_label
 
 Options = dict[str, Any]
 
+LOG_KEY = "log_key"
 _HIDDEN_FROM_SERVICE = r"/(home|root|tmp|var/tmp|run/user)(/|$)"
 _RECOVERY_IGNORES = {*BACKUP_OPTIONS, "max_mib_per_second", "object_lock_mode", "object_lock_days", "age_identity"}
 
@@ -59,10 +60,15 @@ def for_agent(store: Mapping[str, Any], credentials: dict[str, str]) -> Options:
     """Return the options for an agent's configuration, and add their secrets to `credentials`."""
     # A profile is one of the controller, and the private key must not be where the snapshots are made.
     options = {name: value for name, value in store.items() if name not in ("profile", "age_identity")}
-    for option in (name for name in CREDENTIALS if options.get(name)):
+    for option in (name for name in (*CREDENTIALS, LOG_KEY) if options.get(name)):
         name = f"{get_short_name(store)}-{option.replace('_', '-')}"
         options[f"{option}_credential"], credentials[name] = name, options.pop(option)
     return options
+
+
+def select_log_key(destination: Mapping[str, Any]) -> Options:
+    """Return the option that gives an agent the key of the log archive, or {}."""
+    return {name: destination[name] for name in (LOG_KEY, f"{LOG_KEY}_credential") if destination.get(name)}
 
 
 def get_short_name(store: Mapping[str, Any]) -> str:

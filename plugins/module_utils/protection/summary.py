@@ -35,10 +35,19 @@ def summarize(controller: Mapping[str, Any], installed: Results, verified: Resul
     """
     proofs = [result["proof"] for result in verified.values() if result.get("proof", {}).get("text")]
     escrows = [result["escrow"] for result in verified.values() if "escrow" in result]
-    verdicts = [*(proofs or [controller]), *escrows]
+    verdicts = [*(proofs or [controller]), *_list_log_proofs(verified), *escrows]
     lines = [verdict["text"] for verdict in verdicts]
     lines += _describe_obstacles(installed)
     return Summary(lines, [verdict["text"] for verdict in verdicts if verdict["has_failed"]])
+
+
+def _list_log_proofs(verified: Results) -> list[Mapping[str, Any]]:
+    """Only the node that ships has a verdict."""
+    answers = [result["log_proof"] for result in verified.values() if "log_proof" in result]
+    verdicts = [answer for answer in answers if answer["text"]]
+    if answers and not verdicts:
+        return [{"text": "The log archive is not proven: no node has reported that it leads.", "has_failed": True}]
+    return verdicts
 
 
 def summarize_takeover(prepared: Mapping[str, Any], installed: Results) -> TakeoverSummary:

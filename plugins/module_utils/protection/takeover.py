@@ -18,7 +18,7 @@ from ..stores.options import parse_stores
 from ..vault.connection import Connection
 from ..vault.login_history import LoginHistory
 from ..vault.own_objects import RECOVERY, RESTORE_TEST
-from . import saved_agent, storage
+from . import log_archive, saved_agent, storage
 from .access import SPARE
 from .host_plans import HostPlanner
 from .kit_options import PREVIOUS, describe_kit
@@ -26,7 +26,7 @@ from .observation import LOGINS, Cluster, Protection, Reader, check_hosts, obser
 from .placement import choose_placement
 from .plan import Answers, Plan
 from .questions import Interview
-from .site import KIT_KEY, Site
+from .site import DEFAULT_RPO, KIT_KEY, Site
 from .storage import Options
 from .store_choice import StoreChoice
 from .work import HostPlan
@@ -118,12 +118,22 @@ def plan_takeover(site: Site, kit: Mapping[str, Any], writing_key: Options, read
     protection = Protection(logins, [], _read_logins_since(site), None, None, lacks_canary=False)
     placement = choose_placement(site, cluster, answers.stores[0], {})
     plan = Plan(site, cluster, protection, answers, [], placement)
+    notes = [*cluster.notes, *placement.notes, *_describe_lost_stores(answers)]
     try:
-        hosts, problem = _plan_hosts(plan), ""
+        hosts, problem = _plan_hosts(_drop_impossible_archive(plan, notes)), ""
     except ProtectionError as error:
         hosts, problem = {}, str(error)
-    notes = [*cluster.notes, *placement.notes, *_describe_lost_stores(answers)]
     return Takeover(describe_kit(plan, logins, connection, hosts), hosts, notes, problem)
+
+
+def _drop_impossible_archive(plan: Plan, notes: list[str]) -> Plan:
+    """New servers whose log cannot be read must still get their snapshots."""
+    site = plan.site
+    obstacles = "; ".join(log_archive.iter_server_obstacles(site, plan.cluster)) if site.objective.log else ""
+    if not obstacles:
+        return plan
+    notes.append(f"The Raft log is not archived, so up to {DEFAULT_RPO} can be lost: {obstacles}.")
+    return replace(plan, site=replace(site, settings={**site.settings, "vault_rpo": DEFAULT_RPO}))
 
 
 def _observe(site: Site, kit: Mapping[str, Any], connection: Connection) -> Cluster:
@@ -138,7 +148,7 @@ def _find_answers(site: Site, kit: Mapping[str, Any], writing_key: Options, read
     silent = replace(site, settings={}, ask=lambda _question, _is_secret: None)
     choice = StoreChoice(silent, Interview(silent), kit)
     first, *others = choice.find()
-    stores = [storage.merge(first, writing_key), *others]
+    stores = log_archive.add_key(site, kit, [storage.merge(first, writing_key), *others])
     return Answers("", kit, stores, reading_key or choice.recall_kit_key(first), {})
 
 

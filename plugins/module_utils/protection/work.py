@@ -70,6 +70,7 @@ class HostPlan:
         planned_at: one time for all hosts, so that they get the same retention.
         site_record: the record of a host that deploy_vault has not deployed.
         inspects_standby: report the staged snapshots, for the assessment.
+        proves_log: prove the archive of the Raft log, if this host ships it.
     """
 
     snapshot: Options | None = None
@@ -79,6 +80,7 @@ class HostPlan:
     planned_at: float | None = None
     site_record: SiteRecord | None = None
     inspects_standby: bool = False
+    proves_log: bool = False
     packages: Packages = field(default_factory=Packages)
     proof: HostProof = field(default_factory=HostProof)
 

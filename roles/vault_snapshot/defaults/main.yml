@@ -20,6 +20,7 @@ vault_snapshot_heartbeat: {}
 # The timer starts at the same time on every node of the cluster, and only the leader takes the snapshot.
 vault_snapshot_only_on_leader: true
 vault_snapshot_max_key_loss_percent: 50
+vault_snapshot_log_keep_days: 2
 vault_snapshot_read_back_every: "{{ __vault_snapshot_plan.read_back_every }}"
 vault_snapshot_first_byte_timeout: "{{ __vault_snapshot_plan.first_byte_timeout }}"
 # Seal key ID to record in the manifests. The agent cannot read this ID from Vault.

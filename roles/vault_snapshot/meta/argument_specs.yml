@@ -35,11 +35,17 @@ argument_specs:
         default: {}
       vault_rpo:
         description:
-          - Recovery point objective, such as V(30m), and at least V(2m). If it is not set, the agent runs every night.
+          - Recovery point objective, such as V(30m), and at least V(5s). If it is not set, the agent runs every night.
+          - Below V(2m), the agent archives the Raft log, which C(protect_vault) must set up first, and takes snapshots as for V(30m).
           - Sets the schedule to half of this time or less, the threshold of C(VaultSnapshotStale), and the retention of destinations that have none.
             Other variables win, and no installed retention or time limit gets shorter. See C(docs/reference/backup-rules.md).
         type: raw
         version_added: 1.1.0
+      vault_snapshot_log_keep_days:
+        description: Days for which the stores keep the Raft log, if O(vault_rpo) is below V(2m).
+        type: int
+        default: 2
+        version_added: 1.2.0
       vault_snapshot_name:
         description: Name of the cluster in the units, directories and metrics, if this host backs up several clusters.
         type: str

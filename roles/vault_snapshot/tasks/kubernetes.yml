@@ -7,6 +7,13 @@
       Python, hvac, boto3 and requests, as described in docs/guides/kubernetes.md.
   when: vault_snapshot_kubernetes_image | length == 0
 
+- name: Fail if the objective needs the Raft log
+  ansible.builtin.fail:
+    msg: >-
+      Cannot write the CronJob: a vault_rpo below 2m needs the archive of the Raft log, and the agent cannot read the files of a pod.
+      Nothing was written. Set vault_rpo to 2m or more.
+  when: __vault_snapshot_plan.log_rpo is not none
+
 - name: Fail if the ConfigMap would contain a secret
   ansible.builtin.fail:
     msg: >-

@@ -64,7 +64,7 @@ def test_nothing_changes_without_an_objective(rpo):
     assert derive_plan(rpo, NOW, [BUCKET], deployed) == Plan(destinations=[BUCKET])
 
 
-@pytest.mark.parametrize("rpo", [0, 30, "119s", -600, "soon", True, []])
+@pytest.mark.parametrize("rpo", [0, 4, "4s", -600, "soon", True, []])
 def test_invalid_objective(rpo):
     with pytest.raises(ConfigError, match="vault_rpo"):
         derive_plan(rpo, NOW)

@@ -1,0 +1,35 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Remove the service that archives the Raft log. Unlike the agent's other services, it has no timer."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ..base.errors import ServiceError
+from ..base.owned_files import put
+from ..node.agent_units import name_raft_log_service
+from ..raft_log import metrics
+from .desired_state import UNITS_DIRECTORY, Host
+from .service import CommandRunner
+
+
+def remove_log_service(config: Mapping[str, Any], run: CommandRunner, host: Host, *, writes: bool = True) -> list[str]:
+    """Return the changes. `config` is that of the snapshot agent. Raises ServiceError and FileError."""
+    service = name_raft_log_service(config.get("name") or "")
+    unit = host.path(f"{UNITS_DIRECTORY}/{service}")
+    if not unit.exists():
+        return []
+    if writes:
+        status, out, error = run(["systemctl", "disable", "--now", service], {})
+        if status:
+            raise ServiceError(f"Cannot stop {service}: {(error or out).strip()} Fix the cause, and run this again.")
+        # The last metrics would report a lagging archive forever.
+        if config.get("metrics_file"):
+            put(str(metrics.locate(host.path(config["metrics_file"]))), None)
+        put(str(unit), None)
+        run(["systemctl", "daemon-reload"], {})
+        run(["systemctl", "reset-failed", service], {})
+    return [f"{service} removed"]
