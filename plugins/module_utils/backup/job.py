@@ -31,6 +31,7 @@ from ..base.errors import (
 from ..base.run_lock import locked
 from ..base.untrusted import sanitize
 from ..snapshot.archive import SnapshotInfo
+from ..snapshot.counts import describe_key_loss
 from ..snapshot.manifest import Manifest, Origin, build_manifest
 from ..vault import auth
 from ..vault.client import VaultClient
@@ -83,8 +84,8 @@ def get_flag_reason(
         index = None
     if isinstance(index, int) and info.index < index:
         reasons.append(f"its Raft index is lower than before ({info.index}, was {index})")
-    if current_keys < keys * (1 - max_key_loss_percent / 100):
-        reasons.append(f"it has {current_keys} keys, down from {keys} (a loss of more than {max_key_loss_percent:g}%)")
+    if loss := describe_key_loss(current_keys, keys, max_key_loss_percent):
+        reasons.append(f"it has {loss}")
     if not reasons:
         return None
     if last_manifest.get("cluster_id") != origin.cluster_id:
