@@ -6,6 +6,7 @@
 import base64
 import gzip
 import re
+import time
 from contextlib import suppress
 
 import yaml
@@ -13,6 +14,8 @@ from ansible.parsing.vault import VaultLib, VaultSecret
 from lab import handmade
 from lab.sites import KIT_PASSWORD
 from lab.total_loss import BESIDE_KIT
+
+RPO = 10
 
 _LIST_FILES = """
 find /etc /opt /srv /usr/local /usr/lib/systemd/system -printf '%p %u %m %T@\\n'
@@ -53,6 +56,20 @@ def back_up(world):
     for host in world.hosts:
         world.run(host, "systemctl start custodes-snapshot || ! journalctl -n 20 -u custodes-snapshot >&2")
     assert world.list_snapshots() - before
+
+
+def write_after_last_snapshot(world, secret):
+    """Write a secret that only the archived log has. The objective promises a time, so this waits for no event."""
+    for host in world.hosts:
+        world.run(host, "systemctl stop custodes-snapshot.timer && systemctl is-active custodes-raft-log")
+    snapshots = world.list_snapshots()
+    world.write(f"apps/{secret}", value=secret)
+    time.sleep(RPO)
+    assert world.list_snapshots() == snapshots
+
+
+def read_log_keys(world):
+    return {world.run(host, "cat /etc/custodes/credentials/store-*-log-key").strip() for host in world.hosts}
 
 
 def assert_serves(world, secret, *, verify):

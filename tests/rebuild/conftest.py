@@ -11,11 +11,16 @@ pytest.register_assert_rewrite("rebuild.checks")
 
 
 @pytest.fixture(scope="module")
-def lost(world):
-    """Protect the cluster, lose it, and start three blank hosts. Return the facts from before the loss."""
+def protected(world):
+    return world.protect()
+
+
+@pytest.fixture(scope="module")
+def lost(world, protected):
+    """Lose the cluster, and start three blank hosts. Return the facts from before the loss."""
     from rebuild.checks import describe_servers
 
-    before = SimpleNamespace(output=world.protect().output, hosts=list(world.hosts), servers=describe_servers(world))
+    before = SimpleNamespace(output=protected.output, hosts=list(world.hosts), servers=describe_servers(world))
     world.lose()
     before.snapshots = world.list_snapshots()
     world.blank(3)

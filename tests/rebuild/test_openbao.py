@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""OpenBao with a Shamir seal and its own PKI moves from one host to three, and then to one."""
+"""OpenBao with a Shamir seal and its own PKI moves from one host to three, and then to one. It archives its log."""
 
 import shlex
 from types import SimpleNamespace
@@ -22,6 +22,18 @@ _WAIT_FOR_USER = f"timeout 5 sh -c 'until grep ^{handmade.USER}: /etc/passwd; do
 def world():
     with start_world("openbao", 1) as started:
         yield started
+
+
+@pytest.fixture(scope="module")
+def protected(world):
+    output = world.protect(vault_rpo=f"{checks.RPO}s").output
+    checks.write_after_last_snapshot(world, "archived")
+    (log_key,) = checks.read_log_keys(world)
+    return SimpleNamespace(output=output, log_key=log_key)
+
+
+def test_protection_proves_the_archive(protected):
+    assert "The log archive is proven" in protected.output
 
 
 def test_protection_leaks_no_secret(world, lost):
@@ -65,6 +77,17 @@ def test_three_voters_serve_a_client_that_trusts_only_the_old_ca(world, recovere
     checks.assert_serves(world, "first", verify=True)
 
 
+def test_a_write_after_the_last_snapshot_is_back(world, recovered):
+    checks.assert_serves(world, "archived", verify=True)
+
+
+def test_the_new_hosts_get_the_same_log_key_and_nothing_shows_it(world, protected, recovered):
+    assert checks.read_log_keys(world) == {protected.log_key}
+    places = {**checks.read_kit(world, without=["collections"]), **world.read_objects()}
+    places["output"] = (protected.output + recovered.output).encode()
+    assert [name for name, content in places.items() if protected.log_key.encode() in content] == []
+
+
 def test_the_servers_are_the_saved_ones_at_new_addresses(world, lost, recovered):
     assert checks.describe_servers(world) == lost.servers
     checks.assert_forgotten(world, lost.hosts)
@@ -81,8 +104,8 @@ def test_the_recovery_leaks_no_secret(world, recovered):
 
 
 def test_the_updated_kit_recovers_a_later_write_although_the_installation_is_killed(world, recovered):
-    world.write("apps/later", value="later")
     checks.back_up(world)
+    checks.write_after_last_snapshot(world, "later")
     lost_hosts = list(world.hosts)
     world.lose()
     snapshots = world.list_snapshots()
@@ -96,6 +119,7 @@ def test_the_updated_kit_recovers_a_later_write_although_the_installation_is_kil
     assert not world.ask(host, "sys/seal-status", verify=False).get("initialized")
     resumed = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
 
+    checks.assert_serves(world, "archived", verify=True)
     checks.assert_serves(world, "later", verify=True)
     checks.assert_taken_over(world, snapshots)
     checks.assert_forgotten(world, lost_hosts)

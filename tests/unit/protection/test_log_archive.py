@@ -1,0 +1,146 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test how an objective of seconds reaches the hosts. The facts and systemd are simulated."""
+
+import json
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deployment import Deployment
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Objective
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_files import save_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, log_archive
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import Cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from unit.kit.test_kit import plant, read_all
+
+KEY = "5a" * 32
+STORE = {"type": "s3", "bucket": "b"}
+KEYED = {**STORE, "log_key": KEY}
+SERVICE = "custodes-raft-log.service"
+
+
+def make_host(name="a", job=None, variables=None, **server):
+    job = job or {"config": {}, "credentials": {}}
+    facts = {"configs": {"snapshot": job["config"], "restore-test": {}}, "credentials": job["credentials"]}
+    facts["server"] = {"data_path": "/opt/vault/data", "node_id": name, **server}
+    return Host(name, variables or {}, {**facts, "timeout": "", "added_stores": []})
+
+
+def make_site(nodes, rpo="10s", admin=None, with_agent=None):
+    settings = {"vault_rpo": rpo} if rpo else {}
+    return Site(settings, admin or {}, None, None, None, None, nodes=nodes, agents=nodes[:with_agent])
+
+
+def build_job(host, variables):
+    return Agent(host.name, variables, host.facts).build_job("id", "secret", checks_login=False, is_requested=False)
+
+
+def protect(host, rpo="10s", store=KEYED):
+    planned = agents.plan_agent(host, {"url": "https://a:8200"}, {"url": "admin"}, [store], is_node=True)
+    return build_job(host, {"vault_rpo": rpo, **planned["variables"]})
+
+
+@pytest.mark.parametrize(("rpo", "snapshots", "log"), [("5s", 1800, 5), (119, 1800, 119), ("2m", 120, None)])
+def test_an_objective_below_two_minutes_is_that_of_the_archive(rpo, snapshots, log):
+    assert Objective.read(rpo) == Objective(snapshots, log)
+    job = protect(make_host(), rpo)
+    assert Objective.from_config(job["config"]) == Objective(snapshots, log)
+    assert (SERVICE in job["units"]) == bool(log)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "options", "version", "reason"),
+    [
+        ([make_host(), make_host("b", has_wal=True)], {}, "2.0.1", "b uses raft_wal"),
+        ([make_host(), make_host("b", data_path="")], {}, "2.0.1", "on b whose Raft files"),
+        ([make_host(), make_host("b")], {}, "2.0.1+ent", "Enterprise"),
+        ([make_host(), make_host("b")], {"with_agent": 1}, "2.0.1", "vault_snapshot_hosts lacks b"),
+        ([make_host()], {}, "2.0.1", "does not have all of b"),
+        ([], {"admin": {"kubernetes": {"namespace": "vault"}}}, "2.0.1", "pods"),
+    ],
+)
+def test_only_the_archive_is_refused(nodes, options, version, reason):
+    health = NodeHealth("", reachable=True, version=version)
+    cluster = Cluster(health, {host.name: health for host in nodes}, 2, {}, [], [], ["a", "b"])
+    log_archive.check(make_site(nodes, "2m", **options), cluster)
+    with pytest.raises(ProtectionError, match=reason):
+        log_archive.check(make_site(nodes, **options), cluster)
+
+
+def test_only_an_objective_of_seconds_generates_a_key():
+    assert log_archive.add_key(make_site([], "30m"), {}, [STORE]) == [STORE]
+    keys = {log_archive.add_key(make_site([]), {}, [STORE])[0]["log_key"] for _run in range(2)}
+    assert [len(bytes.fromhex(key)) for key in keys] == [32, 32]
+
+
+@pytest.mark.parametrize("rpo", ["10s", "30m"])
+def test_the_key_of_a_host_or_of_a_failed_run_stays(rpo):
+    assert log_archive.add_key(make_site([make_host(job=protect(make_host()))], rpo), {}, [STORE]) == [KEYED]
+    kit = log_archive.keep_key({"vault_recovery_store": STORE}, [KEYED])
+    assert log_archive.add_key(make_site([make_host()], rpo), kit, [STORE]) == [KEYED]
+    assert log_archive.keep_key(kit, [KEYED]) == {}
+
+
+@pytest.mark.parametrize("inventory", [{}, {"vault_snapshot_destinations": [STORE]}])
+def test_later_runs_without_the_variables_keep_the_archive(inventory):
+    job = protect(make_host(variables={**inventory, "vault_snapshot_log_keep_days": "7"}))
+    assert job["config"]["raft_log"] == {"data_directory": "/opt/vault/data", "rpo": 10, "keep_days": 7}
+    assert job["credentials"][job["config"]["destinations"][0]["log_key_credential"]] == KEY
+    assert KEY not in json.dumps([job["config"], job["units"]])
+    host = make_host(job=job, variables=inventory)
+    assert build_job(host, agents.keep_protection(host)) == job
+    assert protect(host, make_site([host], rpo=None).rpo) == job
+
+
+def test_the_restore_test_gets_the_key():
+    planned = agents.plan_restore_test(make_host(), {}, [KEYED], {"role_id": "", "secret_id": ""})["variables"]
+    name = planned["vault_restore_test_stores"][0]["log_key_credential"]
+    assert planned["vault_restore_test_credentials"][name] == KEY
+
+
+@pytest.mark.parametrize(
+    ("variables", "reason"),
+    [
+        ({}, "Run protect_vault"),
+        ({"vault_snapshot_only_on_leader": False}, "must run on a node"),
+        ({"vault_snapshot_log_keep_days": 0}, "at least 1"),
+    ],
+)
+def test_the_role_refuses(variables, reason):
+    with pytest.raises(ConfigError, match=reason):
+        protect(make_host(variables=variables), store=STORE)
+
+
+def test_the_unit_hides_the_secrets_of_the_server_but_not_its_data():
+    host = make_host(private_paths=["/etc", "/opt/vault", "/opt/vault/seal.key"])
+    lines = set(protect(host)["units"][SERVICE].splitlines())
+    assert {'BindReadOnlyPaths="-/opt/vault"', 'InaccessiblePaths="-/opt/vault/seal.key"'} <= lines
+    assert lines.isdisjoint({'InaccessiblePaths="-/opt/vault"', 'InaccessiblePaths="-/etc"'})
+
+
+@pytest.mark.parametrize(("step", "stays"), [("roll_back", True), ("roll_back", False), ("remove", False)])
+def test_the_service_and_its_metrics_stay_only_if_a_rollback_returns_to_them(tmp_path, step, stays):
+    service = {f"etc/systemd/system/{SERVICE}": "", "metrics/vault.log.prom": ""}
+    plant(tmp_path, {"run/systemd/system/a": "", "etc/custodes/snapshot.json": "{}", **(service if stays else {})})
+    saved, commands = save_files(str(tmp_path)), []
+    plant(tmp_path, {**service, "etc/custodes/snapshot.json": '{"metrics_file": "/metrics/vault.prom"}'})
+
+    def run(command, _environment):
+        commands.append(" ".join(command))
+        return 0, "", ""
+
+    getattr(Deployment(run, root=str(tmp_path)), step)(saved if step == "roll_back" else {"name": ""})
+    assert {name in read_all(tmp_path) for name in service} == {stays}
+    assert f"systemctl {'restart' if stays else 'disable --now'} {SERVICE}" in commands
+
+
+def test_the_run_fails_if_no_node_has_proven_the_archive():
+    passed, standby = {"text": "Proven", "has_failed": False}, {"log_proof": {"text": "", "has_failed": False}}
+    assert summarize(passed, {}, {"a": standby, "b": {"log_proof": passed}}) == (["Proven", "Proven"], [])
+    assert "not proven" in summarize(passed, {}, {"a": standby}).failures[0]
