@@ -29,7 +29,6 @@ options:
       - Period whose notable changes to return, as C(START) or C(START/END), such as V(2027-01-04T14:00:00Z).
       - The module downloads the archived Raft log of that period. The store needs C(log_key).
     type: str
-    version_added: 1.2.0
 """
 
 EXAMPLES = r"""

@@ -49,6 +49,7 @@ class Snapshot:
         parser.add_argument("--identity", metavar="FILE", help="private age key")
         parser.add_argument("--dest", metavar="PATH", help="target of fetch, or temporary directory of verify and diff")
         parser.add_argument("--limit", type=int, default=20, help="rows of list (default: %(default)s)")
+        parser.add_argument("--events", metavar="START[/END]", help="add the log's notable changes to list")
         mode.add_argument("--once", action="store_true", help="take one snapshot now")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
         mode.add_argument("--check-login", action="store_true", help="validate the configuration, and log in to Vault")

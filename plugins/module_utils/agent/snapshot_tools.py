@@ -43,7 +43,7 @@ def _make_work_directory(parent: Optional[str]) -> Iterator[Path]:
 
 
 def _list(stores: Sequence[Store], options: Any) -> Result:
-    result = summarize_stores(stores, options.limit, datetime.now(timezone.utc))
+    result = summarize_stores(stores, options.limit, datetime.now(timezone.utc), options.events)
     lines = result.pop("table")
     if len(stores) > 1 and max(map(len, lines)) > (os.get_terminal_size().columns if os.isatty(1) else 80):
         for number, store in enumerate(stores, 1):
