@@ -18,6 +18,7 @@ from .canary import Canary
 from .dead_letters import DeadLetters
 from .detect import Detect
 from .kit_record import RecordKit
+from .raft_log import RaftLog
 from .restore_test import RestoreTest
 from .server_files import ServerFiles
 from .standby import HostSnapshot, Standby
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
 EXIT_USAGE = 2
 
 
-COMMANDS = (Canary, DeadLetters, Detect, RecordKit, RestoreTest, ServerFiles, HostSnapshot, Standby, Watchdog)
+COMMANDS = (Canary, DeadLetters, Detect, RaftLog, RecordKit, RestoreTest, ServerFiles, HostSnapshot, Standby, Watchdog)
 
 
 def main(

@@ -21,6 +21,7 @@ from .config import enable_site_packages, read_config, switch_to_directory_owner
 if TYPE_CHECKING:
     import argparse
 
+    from ..backup.job import Report
     from ..backup.settings import Settings
 
 CONFIG = "/etc/custodes/snapshot.json"
@@ -65,8 +66,15 @@ class Snapshot:
         )
 
     @staticmethod
-    def get_site(config: Mapping[str, Any]) -> Any:  # noqa: ARG004 - a subclass needs it
-        """Return None, because a pod belongs to no site."""
+    def back_up(config: Mapping[str, Any], environ: Mapping[str, str]) -> Report:
+        """Run the backup job."""
+        from ..backup import job  # noqa: PLC0415
+
+        return job.run_job(config, environ)
+
+    @staticmethod
+    def check_archive(config: Mapping[str, Any], path: str) -> Optional[str]:  # noqa: ARG004 - a subclass needs them
+        """Return None, because a pod archives no log."""
         return None
 
     @classmethod
@@ -80,7 +88,6 @@ class Snapshot:
             return snapshot_tools.run(options, environ, out)
         if options.store:
             raise ConfigError("--store is only for list, verify, fetch and diff. A backup uses the configured stores.")
-        from ..backup import job  # noqa: PLC0415
         from ..backup.restore_schedule import check_schedule  # noqa: PLC0415
         from ..backup.settings import Settings  # noqa: PLC0415
         from ..notify import heartbeat  # noqa: PLC0415
@@ -112,7 +119,7 @@ class Snapshot:
         # systemd sends SIGTERM when a run takes too long. Record such a run as failed, with metrics.
         signal.signal(signal.SIGTERM, _handle_sigterm)
         try:
-            report = job.run_job(config, environ, site=cls.get_site(config))
+            report = cls.back_up(config, environ)
         except BaseException:
             if warning := heartbeat.ping(heartbeat_options, success=False):
                 sys.stderr.write(f"Warning: {warning}\n")
@@ -120,7 +127,8 @@ class Snapshot:
         is_healthy = report.ok
         if heartbeat_options and report.ok and report.snapshot:
             stores = [destination.store for destination in Settings.from_config(config, environ).destinations]
-            if problem := check_schedule(stores, report.snapshot, time.time()):
+            problems = check_schedule(stores, report.snapshot, time.time()), cls.check_archive(config, options.config)
+            for problem in filter(None, problems):
                 report.warnings.append(f"The heartbeat reports a failure. {problem}")
                 is_healthy = False
         # A standby skips the run. Its ping would hide a leader that takes no snapshot.

@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
+import os
+import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
-from ..base.errors import ConfigError, CustodesError
+from ..base.errors import BusyError, ConfigError, CustodesError
 from ..base.text import escape_line
 from .config import enable_site_packages, read_config, switch_to_directory_owner
 from .snapshot import CONFIG, FAILED, OK, Snapshot
@@ -16,16 +18,38 @@ from .snapshot import CONFIG, FAILED, OK, Snapshot
 if TYPE_CHECKING:
     import argparse
 
+    from ..backup.job import Report
+
+_ARCHIVE_START_SECONDS = 300
+
 
 class HostSnapshot(Snapshot):
     __doc__ = Snapshot.__doc__
 
     @staticmethod
-    def get_site(config: Mapping[str, Any]) -> Any:
-        """Return the `job.Site` of this host."""
-        from ..backup.own_site import OwnSite  # noqa: PLC0415 - detection must run without hvac
+    def back_up(config: Mapping[str, Any], environ: Mapping[str, str]) -> Report:
+        """Run the backup job for this host's site. Wait for a snapshot with which the log archive begins a chain."""
+        from ..backup import job  # noqa: PLC0415 - detection must run without hvac
+        from ..backup.own_site import OwnSite  # noqa: PLC0415
 
-        return OwnSite(config)
+        deadline = time.monotonic() + (_ARCHIVE_START_SECONDS if config.get("raft_log") else 0)
+        while True:
+            report = job.run_job(config, environ, site=OwnSite(config))
+            if report.error_type != BusyError.__name__ or time.monotonic() >= deadline:
+                return report
+            time.sleep(2)
+
+    @staticmethod
+    def check_archive(config: Mapping[str, Any], path: str) -> str | None:
+        """Return the problem of the log archive, if the configuration at `path` has one."""
+        from ..raft_log.status import Mailbox  # noqa: PLC0415
+
+        if not config.get("raft_log"):
+            return None
+        mailbox, now = Mailbox(config["state_directory"]), time.time()
+        # An installation takes its first snapshot before it starts the service.
+        is_new = not mailbox.read("status") and now - os.path.getmtime(path) < _ARCHIVE_START_SECONDS
+        return None if is_new else mailbox.find_problem(now)
 
 
 class Standby:

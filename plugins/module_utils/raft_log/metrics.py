@@ -22,7 +22,7 @@ _DESTINATION_METRICS = {
     "idle.",
     "trusted": "0 if the archive has failed its proof or has an unknown operation, otherwise 1.",
     "last_proof_timestamp_seconds": "Time at which a snapshot plus the archived log last matched a later snapshot. It "
-    "advances while there is nothing to prove.",
+    "starts with the chain, and advances while there is nothing to prove.",
 }
 
 

@@ -1,0 +1,82 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``custodes raft-log``: archive the Raft log between the snapshots."""
+
+from __future__ import annotations
+
+import json
+import signal
+import time
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, TextIO
+
+from ..base.errors import ConfigError, CustodesError, FileError
+from ..base.text import escape_line
+from .config import enable_site_packages, read_config, switch_to_directory_owner
+from .snapshot import CONFIG, FAILED, OK
+
+if TYPE_CHECKING:
+    import argparse
+
+    from ..raft_log.status import Mailbox
+
+START_SECONDS = 20
+
+
+class RaftLog:
+    """Archive the Raft log of this node while it is the leader."""
+
+    name = "raft-log"
+
+    @staticmethod
+    def add_arguments(parser: argparse.ArgumentParser) -> None:
+        """Add this command's options."""
+        parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
+        parser.add_argument(
+            "--prove", action="store_true", help="let the running service prove the archive, and trust it if it passes"
+        )
+
+    @staticmethod
+    def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
+        """Run this command. Return the exit code. Raises ConfigError."""
+        enable_site_packages()
+        # Each command imports its own dependencies: detection must run without hvac.
+        from ..base.run_lock import locked  # noqa: PLC0415
+        from ..raft_log.service import Service  # noqa: PLC0415
+        from ..raft_log.status import Mailbox  # noqa: PLC0415
+        from .raft_log_node import OwnNode  # noqa: PLC0415
+
+        def report(message: str) -> None:
+            out.write(escape_line(message) + "\n")
+            out.flush()
+
+        config = read_config(options.config, environ)
+        config.pop("heartbeat", None)
+        try:
+            node = OwnNode(config, environ)
+            switch_to_directory_owner(config["state_directory"])
+            mailbox = Mailbox(config["state_directory"])
+            if options.prove:
+                return _prove(mailbox, out)
+            signals: list[int] = []
+            for number in (signal.SIGTERM, signal.SIGINT):
+                signal.signal(number, lambda received, _frame: signals.append(received))
+            with locked(mailbox.directory, "run of the log archive"):
+                Service(node.options, node, mailbox, report).run(lambda: bool(signals))
+        except CustodesError as error:
+            raise ConfigError(f"{options.config}: {error}") from error
+        return OK
+
+
+def _prove(mailbox: Mailbox, out: TextIO) -> int:
+    from ..raft_log.proof import Outcome, wait_until  # noqa: PLC0415
+
+    wait_until(lambda: not mailbox.find_silence(time.time()), START_SECONDS)
+    try:
+        answer = mailbox.request_proof()
+    except FileError as error:
+        answer = Outcome("failed", str(error))._asdict()
+    is_ok = answer["result"] != "failed"
+    out.write(json.dumps({"ok": is_ok, **answer}, sort_keys=True) + "\n")
+    return OK if is_ok else FAILED
