@@ -23,6 +23,7 @@ from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, 
 from lab import archives
 from lab.cloud import SeaweedFS
 from lab.faulty import FaultyS3, Refusal, like_backblaze, like_r2
+from unit.raft_log import test_log_archive as log
 
 pytestmark = pytest.mark.extra
 
@@ -288,3 +289,18 @@ def test_snapshot_is_fetched_by_name_if_the_policy_allows_only_reading(
     for name in (NAME, OLD):
         fetched = fetch([store], name, tmp_path, 1, now)
         assert (fetched.path.read_bytes(), fetched.manifest is not None) == (data, name == NAME)
+
+
+def test_locked_log_survives_deletion_and_overwriting(s3: SeaweedFS) -> None:
+    bucket, client = s3.create_bucket(f"stores-{next(_numbers)}", locked=True), s3.s3()
+    store = make_store(s3, bucket, log_key=log.KEY, object_lock_mode="COMPLIANCE", object_lock_days=1)
+    archive = log.open_archive(store)
+    log.ship(archive.begin(log.member(0), 1, 10), 2, 8)
+    keys = [one["Key"] for one in client.list_objects_v2(Bucket=bucket)["Contents"]]
+    assert [client.head_object(Bucket=bucket, Key=key)["ObjectLockMode"] for key in keys] == ["COMPLIANCE"] * 4
+    for key in keys:
+        client.put_object(Bucket=bucket, Key=key, Body=b"forged")
+    assert log.read(archive) == (log.entries(0, 8), "")
+    for key in keys:
+        client.delete_object(Bucket=bucket, Key=key)
+    assert log.read(archive) == (log.entries(0, 8), "")

@@ -38,6 +38,7 @@ from lab import Lab
 from lab.playbook import make_origin
 from lab.recovery import Recovery
 from pyrage import x25519
+from unit.raft_log import test_log_archive as log
 
 KINDS = [pytest.param(kind, marks=() if kind in ("filesystem", "s3") else pytest.mark.extra) for kind in OPTIONS]
 IDENTITY = x25519.Identity.generate()
@@ -281,3 +282,16 @@ def test_an_encrypted_snapshot_is_recovered_from_the_store_that_has_the_newest(l
     records = "".join(file.read_text() for file in run.directory.glob("recovery-*"))
     assert not [one for one in (str(IDENTITY), azure["account_key"]) if one in run.output + records]
     cluster.destroy()
+
+
+def test_log_is_archived_continued_and_pruned(options: dict[str, Any]) -> None:
+    store = open_store({**options, "log_key": log.KEY})
+    archive = log.open_archive(store)
+    log.ship(archive.begin(log.member(0), 1, 10), 2, 20)
+    log.ship(archive.read_head(), 22)
+    archive.read_head().name_snapshot(log.member(21))
+    assert log.read(archive) == (log.entries(0, 22), "")
+    assert archive.prune(log.at(22)) == 3
+    assert log.read(archive, 21) == (log.entries(21, 22), "")
+    assert (store.list_snapshots(), store.list_files().folders) == ([], ["log/"])
+    assert not any(getattr(store, name, None) for name in ("_written", "_requested", "_checksums"))
