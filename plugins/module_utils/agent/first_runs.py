@@ -68,9 +68,18 @@ def prove(run: CommandRunner, host: str) -> Verdict:
 def prove_log(run: CommandRunner, host: str, config_file: str) -> Verdict:
     """Prove the archive of the Raft log. The text is empty if another node ships it."""
     status, out, error = run([AGENT, "raft-log", "--config", config_file, "--prove"], {})
-    if status:
-        return Verdict(f"The log archive is not proven on {host}: {(error or out).strip()}", has_failed=True)
-    return Verdict("The log archive is proven: a snapshot plus its log gave the next snapshot.")
+    try:
+        answer = load_json(out, dict)
+    except ValueError:
+        answer = {"result": "failed", "problem": f"The agent has exited with {status}: {(error or out).strip()}"}
+    texts = {
+        "skipped": "",
+        "proven": f"The log archive is proven: on {host}, a snapshot plus its log gave the next snapshot.",
+        "idle": f"The log archive on {host} had no write to compare. It proves itself after the next write.",
+    }
+    if answer["result"] in texts:
+        return Verdict(texts[answer["result"]])
+    return Verdict(f"The log archive on {host} is not proven. {answer['problem']}", has_failed=True)
 
 
 def _read_report(run: CommandRunner) -> dict[str, Any]:

@@ -36,7 +36,7 @@ _PRIVATE = (
     *(f"/etc/{name}" for name in ("shadow", "shadow-", "gshadow", "gshadow-", "krb5.keytab", "ssh", "credstore")),
     *(f"/etc/{name}" for name in ("ssl/private", "pki/tls/private", "letsencrypt", "vault.d", "openbao")),
 )
-RAFT_LOG_LIMITS = (
+_RAFT_LOG_LIMITS = (
     *("CPUQuota=50%", "CPUWeight=20", "Nice=10", "MemoryMax=1G", "MemorySwapMax=0", "OOMScoreAdjust=500"),
     *("IOWeight=20", "IOSchedulingClass=best-effort", "IOSchedulingPriority=7", "TasksMax=128"),
 )
@@ -119,7 +119,7 @@ class SnapshotUnits:
             "Type=exec",
             *self._format_command("raft-log"),
             *("Restart=always", "RestartSec=2", "UMask=0077"),
-            *RAFT_LOG_LIMITS,
+            *_RAFT_LOG_LIMITS,
             *_HARDENING,
             "",
             "# Only the server's user may read the Raft files. This capability reads any file, so the view is narrow.",

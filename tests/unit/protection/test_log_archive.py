@@ -7,6 +7,7 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deployment import Deployment
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.first_runs import prove_log
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Objective
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_files import save_files
@@ -140,7 +141,18 @@ def test_the_service_and_its_metrics_stay_only_if_a_rollback_returns_to_them(tmp
     assert f"systemctl {'restart' if stays else 'disable --now'} {SERVICE}" in commands
 
 
-def test_the_run_fails_if_no_node_has_proven_the_archive():
-    passed, standby = {"text": "Proven", "has_failed": False}, {"log_proof": {"text": "", "has_failed": False}}
-    assert summarize(passed, {}, {"a": standby, "b": {"log_proof": passed}}) == (["Proven", "Proven"], [])
-    assert "not proven" in summarize(passed, {}, {"a": standby}).failures[0]
+@pytest.mark.parametrize(
+    ("status", "output", "text", "fails"),
+    [
+        (0, '{"result": "proven"}', "is proven", False),
+        (0, '{"result": "idle"}', "no write to compare", False),
+        (0, '{"result": "skipped"}', "no node has reported", True),
+        (1, '{"result": "failed", "problem": "A key differs."}', "not proven. A key differs.", True),
+        (137, "", "exited with 137", True),
+    ],
+)
+def test_the_summary_has_the_proof(status, output, text, fails):
+    verdict = prove_log(lambda *_arguments: (status, output, ""), "a", "snapshot.json")
+    summary = summarize({"text": "", "has_failed": False}, {}, {"a": {"log_proof": verdict._asdict()}})
+    assert text in summary.lines[-1]
+    assert bool(summary.failures) == fails
