@@ -28,6 +28,7 @@ attributes:
     support: full
     details:
       - Chooses the snapshot by its manifest. Check mode downloads nothing, so it cannot detect an invalid copy.
+      - A replay of the Raft log is the exception. It uses a temporary directory.
   diff_mode:
     support: none
   idempotent:
@@ -41,6 +42,7 @@ options:
       - A snapshot name selects only that snapshot, with no fallback to older ones.
       - An ISO 8601 timestamp with a time zone, such as V(2026-11-24T05:30:00Z), selects the newest snapshot taken at or
         before that time.
+      - If a store has an archived Raft log and its C(log_key), V(latest) and a timestamp also replay that log.
     type: str
     default: latest
   dest:
@@ -170,6 +172,17 @@ restore_test:
   returned: success
   type: dict
   sample: {result: passed, tested_at: "2026-11-24T04:00:00+00:00", seconds: 14, problem: ""}
+replay:
+  description: The end of the archived Raft log that the file at RV(path) includes. Its restore must be forced.
+  returned: when the log was replayed
+  type: dict
+  sample: {recovered_to: "2026-11-23T02:07:41.250+00:00", index: 4380, authenticated: true}
+log_notes:
+  description: Warnings about the archived Raft log, such as the reason why the replay ended early.
+  returned: when there are any
+  type: list
+  elements: str
+  sample: ["The log in /var/backups/vault was not authenticated."]
 rekey:
   description: Warning that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
     a key change.
@@ -188,11 +201,9 @@ key_counts:
   sample: {core: 24, logical: 120, sys/expire: 31, sys/policy: 8}
 """
 
-from datetime import datetime, timezone
-
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import require_one_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import prepare_dest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import LATEST, fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
@@ -215,17 +226,14 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         stores = [open_store(store) for store in options["stores"]]
-        now = datetime.now(timezone.utc)
-        fetched = fetch(
+        fetched = fetch_state(
             stores,
             options["name"],
             prepare_dest(options["dest"], module.check_mode),
             options["candidates"],
-            now,
             module.check_mode,
             options["seal_type"],
         )
-        require_one_cluster(fetched, options["candidates"])
         for store in fetched.unreachable:
             module.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
         for warning in fetched.warnings:

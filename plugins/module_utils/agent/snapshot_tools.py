@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Optional, TextIO
 
 from ..backup import diff
-from ..backup.choice import CANDIDATES, require_one_cluster
+from ..backup.choice import CANDIDATES, fetch_state
 from ..backup.fetch import LATEST, PREVIOUS, FetchResult, describe_foreign, fetch
 from ..backup.listing import summarize_stores
 from ..base.errors import ConfigError, CustodesError, StoreError
@@ -86,12 +86,13 @@ def _fetch(stores: Sequence[Store], options: Any) -> Result:
     name, dest = (options.names or [LATEST])[0], Path(options.dest or ".").absolute()
     if (options.dest or "").endswith("/"):
         make_directory(dest)
-    fetched = fetch(stores, name, dest, CANDIDATES, datetime.now(timezone.utc))
-    require_one_cluster(fetched, CANDIDATES)
+    fetched = fetch_state(stores, name, dest, CANDIDATES)
     lines = [f"Skipped {one['name']} in {one['store']}: {one['problem']}" for one in fetched.rejected]
     lines += fetched.ignored
     lines += [f"Warning: {text}" for text in (*(one["problem"] for one in fetched.unreachable), *fetched.warnings)]
     result = {**fetched.to_dict(), "warnings": fetched.warnings, "ok": True}
+    if fetched.replay:
+        return result, [*lines, f"{fetched.path} is {fetched.title}. Only a forced restore accepts it."]
     return result, [*lines, f"{fetched.path} is a verified copy from {fetched.copy.store.label}."]
 
 

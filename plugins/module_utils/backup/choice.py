@@ -6,12 +6,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
+from datetime import datetime, timezone
+from pathlib import Path
 
-from ..base.errors import MixedClustersError
+from ..base.errors import CustodesError, MixedClustersError
+from ..snapshot.manifest import read_manifest, verify
 from ..stores.base import Store
 from .catalog import Copy
 from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals
-from .fetch import FetchResult
+from .fetch import FetchResult, fetch
+from .roll_forward import Goal, roll_forward
 from .tampering import Fetch, fetch_despite_tampering
 
 CANDIDATES = 3
@@ -21,6 +26,23 @@ CANDIDATES = 3
 def choose_in_stores(stores: Sequence[Store], candidates: int, fetch_from: Fetch) -> FetchResult:
     """Return the chosen snapshot. Raises the errors of `fetch_from` and of `require_one_cluster`."""
     return require_one_cluster(fetch_despite_tampering(stores, fetch_from), candidates)
+
+
+def fetch_state(
+    stores: Sequence[Store], name: str, dest: Path, candidates: int, check: bool = False, seal_type: str | None = None
+) -> FetchResult:
+    """Download a snapshot for the operator, and apply its archived log. See `fetch`."""
+    before = None
+    with suppress(CustodesError, OSError):
+        if dest.is_file() and (read_manifest(dest) or {}).get("replayed_to"):
+            before = verify(dest).sha256
+    found = require_one_cluster(
+        fetch(stores, name, dest, candidates, datetime.now(timezone.utc), check, seal_type), candidates
+    )
+    found = roll_forward(found, stores, Goal(name, directory=None if found.path == dest else dest, check=check))
+    if found.replay and found.replay["sha256"] == before:
+        found.changed = False
+    return found
 
 
 def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:

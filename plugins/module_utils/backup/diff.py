@@ -27,6 +27,7 @@ from ..formats.protobuf import read_next, read_varint
 from ..snapshot.manifest import known_dependencies
 from ..stores.base import Store
 from .fetch import fetch
+from .roll_forward import Goal, describe_replays, roll_forward
 
 MAX_DIFFERENCES = 10_000
 """Further differences are only counted."""
@@ -122,7 +123,10 @@ def compare(sources: Sequence[tuple[Sequence[Store], str]], directory: Path) -> 
     Raises SnapshotError and FileError.
     """
     now = datetime.now(timezone.utc)
-    old, new = (fetch(*source, directory / f"{number}.snap", 1, now) for number, source in enumerate(sources))
+    old, new = (
+        roll_forward(fetch(stores, name, directory / f"{number}.snap", 1, now), stores, Goal(name))
+        for number, (stores, name) in enumerate(sources)
+    )
     mounts = {
         mount["uuid"]: mount["path"]
         for snapshot in (old, new)
@@ -145,7 +149,7 @@ def compare(sources: Sequence[tuple[Sequence[Store], str]], directory: Path) -> 
     rows = sorted(groups.items(), key=lambda item: (order.index(item[0][0]), item[0][1:]))
     shown: Counter[str] = Counter()
     skipped = [f"Skipped {one['name']} in {one['store']}: {one['problem']}" for one in (*old.rejected, *new.rejected)]
-    table = list(dict.fromkeys([*skipped, *old.ignored, *new.ignored]))
+    table = list(dict.fromkeys([*skipped, *old.ignored, *new.ignored, *describe_replays(old, new)]))
     for (kind, path, status), count in rows:
         shown[kind] += 1
         if shown[kind] <= 50:

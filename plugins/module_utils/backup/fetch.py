@@ -17,7 +17,7 @@ from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
 from ..base.files import explain, new_file, write_json
 from ..base.times import normalize_time, parse_datetime
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
-from ..snapshot.chosen import ChosenSnapshot, RestoreTest, describe_content
+from ..snapshot.chosen import ChosenSnapshot, Replay, RestoreTest, describe_content
 from ..snapshot.compression import unwrap
 from ..snapshot.manifest import Manifest, check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
 from ..snapshot.names import SUFFIX, UNKNOWN_TIME, format_taken_at, get_local_name, is_snapshot_name, taken_at
@@ -47,7 +47,8 @@ _MAX_REJECTED = 100
 _MAX_UNDATED = 10
 
 
-def _parse_cutoff(name: str) -> datetime | None:
+def parse_cutoff(name: str) -> datetime | None:
+    """Return the time that a request is for, or None if it is a name or a keyword."""
     try:
         return parse_datetime(normalize_time(name))
     except ValueError:
@@ -59,7 +60,7 @@ def _select_by_name(inventory: Inventory, name: str) -> list[Copy]:
     copies = [copy for copy in inventory.copies if copy.entry.name == name]
     if copies or is_snapshot_name(name) or "/" in name:
         return copies
-    if _parse_cutoff(name):
+    if parse_cutoff(name):
         raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
     raise SnapshotError(
         f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', the name of a file in the store, or a time "
@@ -135,6 +136,8 @@ class FetchResult:
         alternatives: the copies that could have been chosen in its place, newest first. Empty for a request by name.
         seal_type: the seal type that was requested. `alternatives` can have other types.
         tampering: warning that the copy is an earlier version of a deleted or overwritten snapshot.
+        replay, base: set if `path`, `manifest` and `info` describe the copy together with its archived Raft log.
+        log_notes: the items of `warnings` that are about that log.
     """
 
     copy: Copy
@@ -152,6 +155,20 @@ class FetchResult:
     alternatives: list[Copy] = field(default_factory=list)
     seal_type: str | None = None
     tampering: str = ""
+    replay: Replay | None = None
+    base: FetchResult | None = None
+    log_notes: list[str] = field(default_factory=list)
+
+    @property
+    def moment(self) -> datetime:
+        """The time after which the file has no writes."""
+        return parse_datetime(self.replay["recovered_to"]) if self.replay else self.copy.entry.taken_at
+
+    @property
+    def title(self) -> str:
+        """The name for a message."""
+        name = self.copy.entry.name
+        return f"{name} with the log until {self.replay['recovered_to']}" if self.replay else name
 
     def to_dict(self) -> ChosenSnapshot:
         """Return the result of the module."""
@@ -173,6 +190,10 @@ class FetchResult:
         }
         if self.tampering:
             result["tampering"] = self.tampering
+        if self.replay:
+            result["replay"] = self.replay
+        if self.log_notes:
+            result["log_notes"] = self.log_notes
         return {**result, **describe_content(self.info)} if self.info else result
 
 
@@ -244,7 +265,7 @@ def _choose(
     load: Callable[[Copy, Manifest | None], FetchResult],
 ) -> FetchResult:
     """Return the first snapshot that `load` accepts. See `fetch`."""
-    cutoff = _parse_cutoff(name)
+    cutoff = parse_cutoff(name)
     cutoff = cutoff if cutoff and cutoff.tzinfo else None
     by_name = cutoff is None and name not in (LATEST, PREVIOUS)
     if by_name:

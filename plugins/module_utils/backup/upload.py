@@ -13,6 +13,7 @@ from pathlib import Path
 
 from ..base.errors import (
     Code,
+    CustodesError,
     SnapshotMismatchError,
     VaultApiError,
     VaultAuthError,
@@ -139,6 +140,17 @@ def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
         )
 
 
+def explain_refusal(error: VaultApiError, target: NodeHealth) -> CustodesError:
+    """Return the error for the answer to an upload."""
+    needs_force = "snapshot-force" in " ".join(error.errors)
+    hint = _explain_seal_mismatch(target) if needs_force else ""
+    # A proxy can fail after the leader has received the snapshot.
+    is_refused = error.status < (502 if error.errors else 500)
+    start = "The leader refused the snapshot" if is_refused else "It is unknown whether the snapshot was restored"
+    failure = VaultApiError(f"{start}: {error}{hint}", error.status, error.errors)
+    return mark_unchanged(failure.with_code(Code.OTHER_SEAL_KEY if needs_force else failure.cause), is_refused)
+
+
 def _explain_seal_mismatch(target: NodeHealth) -> str:
     seal_type = (target.seal or {}).get("type")
     if seal_type not in ("static", "transit"):
@@ -244,17 +256,7 @@ def restore(
         try:
             uploader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
         except VaultApiError as error:
-            needs_force = "snapshot-force" in " ".join(error.errors)
-            hint = _explain_seal_mismatch(before) if needs_force else ""
-            # A proxy can fail after the leader has received the snapshot.
-            is_refused = error.status < (502 if error.errors else 500)
-            start = (
-                "The leader refused the snapshot" if is_refused else "It is unknown whether the snapshot was restored"
-            )
-            failure = VaultApiError(f"{start}: {error}{hint}", error.status, error.errors)
-            raise mark_unchanged(
-                failure.with_code(Code.OTHER_SEAL_KEY if needs_force else failure.cause), is_refused
-            ) from error
+            raise explain_refusal(error, before) from error
         except (VaultRateLimitError, VaultPermissionError, VaultAuthError) as error:
             raise mark_unchanged(type(error)(f"The leader refused the snapshot: {error}")) from error
         except VaultUnreachableError as error:

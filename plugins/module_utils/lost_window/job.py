@@ -24,6 +24,7 @@ from ..base.text import escape_line
 from ..base.times import format_exact_time, normalize_time, parse_exact_time
 from ..base.untrusted import DataError, check_types
 from ..recovery.report.record import read_record
+from ..snapshot.chosen import get_moment
 from ..snapshot.manifest import Manifest, known_dependencies, taken_by
 from ..vault.client import VaultClient
 from . import access, summary
@@ -44,7 +45,8 @@ JOB_SPEC: dict[str, dict[str, Any]] = {
     "max_requests_per_second": {"type": "float", "default": 500.0},
 }
 
-_RECOVERY = {"started_at": str, "cluster_id": str, "snapshot": {"taken_at": str, "manifest": dict}, "failover": dict}
+_SNAPSHOT = {"taken_at": str, "manifest": dict, "replay": {"recovered_to": str}}
+_RECOVERY = {"started_at": str, "cluster_id": str, "snapshot": _SNAPSHOT, "failover": dict}
 
 
 def _read_recovery(*places: Optional[str]) -> dict[str, Any]:
@@ -85,7 +87,7 @@ def _parse_option(name: str, value: object) -> float:
 
 
 def _build_window(options: Mapping[str, Any], recovery: Mapping[str, Any]) -> Window:
-    start = _parse_option("start", options["start"] or (recovery.get("snapshot") or {}).get("taken_at"))
+    start = _parse_option("start", options["start"] or get_moment(recovery.get("snapshot") or {}))
     fenced_at = (recovery.get("failover") or {}).get("fenced_at")
     end = _parse_option("end", options["end"] or fenced_at or recovery.get("started_at"))
     if not 0 <= end - start <= MAX_DAYS * DAY or not 0 <= options["overlap"] <= DAY:

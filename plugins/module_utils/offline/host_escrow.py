@@ -16,7 +16,7 @@ from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..vault.key_shares import parse_key_shares
 from . import escrow
-from .node import choose_binary, download
+from .node import choose_binary, download_stored
 from .restore_test import Settings
 from .sandbox import find_obstacle
 from .workspace import check_resources, workspace
@@ -38,7 +38,7 @@ def make_escrow(
         raise EscrowError(f"Cannot make the escrow snapshot here: {obstacle}. Nothing was started.")
     node = settings.get_node()
     with workspace(node.directory) as directory:
-        snapshot = download(settings.stores[:1], LATEST, directory)
+        snapshot = download_stored(settings.stores[:1], LATEST, directory)
         source = snapshot.to_dict()
         check_resources(directory, source["state_size"])
         seal = node.get_seal(get_passport(source), environ)

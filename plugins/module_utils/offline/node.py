@@ -26,6 +26,7 @@ from typing import Any, NamedTuple, Optional, Union
 from ..backup.choice import CANDIDATES, choose_in_stores
 from ..backup.download import SNAPSHOT_API
 from ..backup.fetch import FetchResult, fetch
+from ..backup.roll_forward import Goal, roll_forward
 from ..base.errors import (
     Code,
     ContentError,
@@ -40,6 +41,7 @@ from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
 from ..base.programs import find_installed
 from ..snapshot.archive import SnapshotInfo
+from ..snapshot.chosen import Replay
 from ..snapshot.manifest import Manifest, known_dependencies, known_product
 from ..snapshot.passport import Passport
 from ..stores.base import Store
@@ -222,9 +224,21 @@ def _fails_requests(client: VaultClient) -> bool:
 
 
 def download(
+    stores: Sequence[Store],
+    name: str,
+    directory: Path,
+    candidates: int = CANDIDATES,
+    seal: str = "",
+    repeats: Replay | None = None,
+) -> FetchResult:
+    """Write the state that a recovery would choose, or that of an earlier replay. Raises as `download_stored` does."""
+    return roll_forward(download_stored(stores, name, directory, candidates, seal), stores, Goal(name, repeats=repeats))
+
+
+def download_stored(
     stores: Sequence[Store], name: str, directory: Path, candidates: int = CANDIDATES, seal: str = ""
 ) -> FetchResult:
-    """Download and verify the snapshot that a recovery would choose. Raises SnapshotError and FileError."""
+    """Download and verify the recovery's snapshot, without its log. Raises SnapshotError and FileError."""
 
     def fetch_from(sources: Sequence[Store]) -> FetchResult:
         now = datetime.now(timezone.utc)
@@ -270,7 +284,7 @@ def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[
             try:
                 node.run_step(run, seal, binary)
             except CustodesError as error:
-                failure = node.explain(f"Cannot use {snapshot.copy.entry.name}: the step '{step}' failed: {error}")
+                failure = node.explain(f"Cannot use {snapshot.title}: the step '{step}' failed: {error}")
                 raise (NodeStartError(str(failure)) if step == "start" else failure) from error
             seconds[step] = round(time.monotonic() - started, 1)
         # The copy would enforce the rate limits of its origin. The login may lack the permission to remove them.

@@ -183,13 +183,20 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
     report: Report = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
     report["format"] = STATE_FORMAT
     report["started"] = format_now()
-    snapshot, checks = None, [RESTORE]
+    snapshot, checks, log_problem = None, [RESTORE], ""
     try:
-        with workspace(settings.node.directory, is_scheduled=True) as directory:
-            snapshot = _download_newest(settings.stores, directory, report)
-            with restored_node(settings.get_node(), snapshot, environ) as node:
-                _check_content(node, settings.canaries, report["warnings"])
-                counts = _count_secrets(secrets_objects.Cluster(node.client), report["warnings"])
+        try:
+            with workspace(settings.node.directory, is_scheduled=True) as directory:
+                snapshot = _download_newest(settings.stores, directory, report)
+                counts = _restore(settings, snapshot, environ, report["warnings"])
+        except CustodesError as error:
+            if snapshot is None or not snapshot.replay:
+                raise
+            # Only a test of the stored snapshot itself may judge that snapshot.
+            log_problem = str(error)
+            with workspace(settings.node.directory, is_scheduled=True) as directory:
+                snapshot = download(settings.stores, snapshot.copy.entry.name, directory)
+                counts = _restore(settings, snapshot, environ, report["warnings"])
         baseline = {} if accept_loss else _find_baseline(settings.stores, snapshot, report)
         checks.append(COUNTS)
         _check_losses(baseline, counts, settings.max_key_loss_percent)
@@ -200,10 +207,23 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
         report.update({"result": DAMAGED if isinstance(error, ContentError) else FAILED, "problem": str(error)})
     report["seconds"] = round(time.monotonic() - started)
     _publish(settings.stores, snapshot, report, _make_trial(settings, snapshot, report, checks))
+    if log_problem and report["result"] == PASSED:
+        problem = f"{report['snapshot']} passes only without its archived log, so recover it by name. {log_problem}"
+        report.update({"result": FAILED, "problem": problem})
     if settings.metrics_file:
         textfile.write(settings.metrics_file, render_metrics(report))
     write_json(settings.state_file, report)
     return report
+
+
+def _restore(
+    settings: Settings, snapshot: FetchResult, environ: Mapping[str, str], warnings: list[str]
+) -> dict[str, int]:
+    """Restore and check a snapshot, and return its numbers of secrets."""
+    warnings += snapshot.log_notes
+    with restored_node(settings.get_node(), snapshot, environ) as node:
+        _check_content(node, settings.canaries, warnings)
+        return _count_secrets(secrets_objects.Cluster(node.client), warnings)
 
 
 def _download_newest(stores: Sequence[Store], directory: Path, report: Report) -> FetchResult:
@@ -237,8 +257,11 @@ def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str])
         raise ContentError(f"The snapshot was restored, but a canary cannot be decrypted: {' '.join(problems)}")
     if info and manifest.get("key_counts") not in (None, info.key_counts):
         problems.append("The numbers of storage keys differ from those in the manifest.")
-    expected = {mount["path"] for mount in known_dependencies(manifest)["mounts"] or ()}
-    if expected and not node.client.connection.namespace:
+    dependencies = known_dependencies(manifest)
+    expected = {mount["path"] for mount in dependencies["mounts"] or ()}
+    if node.snapshot.replay and "mounts" in dependencies["unreadable"]:
+        warnings.append(f"The mounts were not compared. {dependencies['unreadable']['mounts']}")
+    elif expected and not node.client.connection.namespace:
         with suppress(VaultPermissionError):
             found = (
                 key.removeprefix("sys/").removeprefix("mounts/")
@@ -324,7 +347,8 @@ def _publish(stores: Sequence[Store], snapshot: FetchResult | None, report: Repo
 
 def _write_beside(store: Store, snapshot: FetchResult, report: Report) -> None:
     result = {name: report[name] for name in ("result", "seconds", "problem")}
-    result.update(format=manifests.FORMAT, tested_at=report["started"], sha256=snapshot.to_dict()["sha256"])
+    stored = snapshot.base or snapshot
+    result.update(format=manifests.FORMAT, tested_at=report["started"], sha256=stored.to_dict()["sha256"])
     with isolate_store(store):
         if any(entry.name == report["snapshot"] for entry in store.list_snapshots()):
             store.write_manifest(get_restore_test_name(snapshot.copy.entry.name), result)

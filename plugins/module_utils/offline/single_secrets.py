@@ -25,10 +25,12 @@ from typing import Any
 
 from ..backup.fetch import FetchResult
 from ..backup.lineage import Relation, identify, identify_cluster, relate
+from ..backup.roll_forward import describe_replays
 from ..base.errors import CustodesError, SecretsError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.text import escape_line
 from ..base.times import format_now, parse_time
+from ..snapshot.chosen import Replay, get_moment
 from ..snapshot.manifest import taken_by
 from ..stores import open_store
 from ..stores.base import Store
@@ -97,15 +99,17 @@ class Job:
         return cls(log_in, stores, NodeOptions.from_options(options), Path(options["directory"]), rate, environ)
 
     @contextmanager
-    def open_sides(self, name: str, check: Callable[[FetchResult], None]) -> Iterator[tuple[Cluster, Cluster]]:
+    def open_sides(
+        self, name: str, check: Callable[[FetchResult], None], repeats: Replay | None = None
+    ) -> Iterator[tuple[Cluster, Cluster]]:
         """Yield the restored snapshot and the live cluster. `check` can refuse the snapshot before it is restored."""
         with workspace(self.node.directory) as work:
             self.report(f"Downloading the snapshot {name}.")
-            snapshot = download(self.stores, name, work)
+            snapshot = download(self.stores, name, work, repeats=repeats)
             check(snapshot)
-            self.report(f"Restoring {snapshot.copy.entry.name} on an isolated node.")
+            self.report(f"Restoring {snapshot.title} on an isolated node.")
             with restored_node(self.node, snapshot, self.environ) as node, self.log_in() as client:
-                taken_at = parse_time(snapshot.to_dict()["taken_at"])
+                taken_at = parse_time(get_moment(snapshot.to_dict()))
                 yield Cluster(node.client, self.rate, taken_at), Cluster(client.for_leader(), self.rate)
 
     def report(self, text: str) -> None:
@@ -135,6 +139,8 @@ def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_clu
 
     def check(snapshot: FetchResult) -> None:
         facts.update({key: snapshot.to_dict()[key] for key in ("name", "store", "taken_at", "sha256", "rejected")})
+        if snapshot.replay:
+            facts["replay"] = snapshot.replay
         origin = identify(snapshot.manifest or {})
         relation = relate(origin, identify_cluster(cluster["id"], cluster["name"]))
         if relation is Relation.OTHER and not allow_other_cluster:
@@ -243,7 +249,9 @@ def run_restore(
 
     def check(snapshot: FetchResult) -> None:
         if snapshot.to_dict()["sha256"] != comparison["snapshot"]["sha256"]:
-            raise SecretsError(f"{snapshot.copy.entry.name} was replaced after the comparison. Nothing was changed.")
+            subject = "The log of " * ("replay" in comparison["snapshot"]) + snapshot.copy.entry.name
+            problem = f"{subject} was replaced after the comparison. Nothing was changed."
+            raise SecretsError(" ".join([problem, *snapshot.log_notes]))
 
     def record(event: str, **facts: Any) -> None:
         append_line(job.directory / RECORD, json.dumps({"time": format_now(), "event": event, **facts}))
@@ -255,7 +263,7 @@ def run_restore(
         return str(file)
 
     rows = []
-    with job.open_sides(comparison["snapshot"]["name"], check) as (old, new):
+    with job.open_sides(comparison["snapshot"]["name"], check, comparison["snapshot"].get("replay")) as (old, new):
         record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), unconfirmed=skipped)
         for number, one in enumerate(chosen, 1):
             facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
@@ -307,5 +315,8 @@ def compare_snapshots(
         "snapshots": [one.snapshot.copy.entry.name for one in (first, second)],
         "counts": counts,
         "differences": [{name: getattr(one, name) for name in PUBLIC_FIELDS[:4]} for one in differences],
-        "table": secrets_compare.format_table(differences, counts),
+        "table": [
+            *describe_replays(first.snapshot, second.snapshot),
+            *secrets_compare.format_table(differences, counts),
+        ],
     }

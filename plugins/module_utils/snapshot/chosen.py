@@ -5,7 +5,8 @@
 
 from __future__ import annotations
 
-from typing import TypedDict
+from collections.abc import Mapping
+from typing import Any, TypedDict
 
 from .archive import SnapshotInfo
 from .manifest import Manifest
@@ -19,6 +20,26 @@ class RestoreTest(TypedDict):
     seconds: int
     problem: str
     sha256: str
+
+
+class Replay(TypedDict):
+    """The archived Raft log that was applied to a stored snapshot, which is its *base*.
+
+    Attributes:
+        recovered_to: the time up to which the result has all writes.
+        index, sha256: those of the result.
+        store: the store of the log.
+        changes_seal: whether the result has another seal key than the base.
+    """
+
+    recovered_to: str
+    index: int
+    sha256: str
+    store: str
+    authenticated: bool
+    changes_seal: bool
+    base_path: str
+    base_sha256: str
 
 
 class ChosenSnapshot(TypedDict, total=False):
@@ -36,6 +57,9 @@ class ChosenSnapshot(TypedDict, total=False):
     rekey: str | None
     tampering: str
     escrow: str
+    replay: Replay
+    log_notes: list[str]
+    request: str
     restore_test: RestoreTest | None
     store_clock_offset: int | None
     rejected: list[dict[str, str]]
@@ -60,3 +84,9 @@ def describe_content(info: SnapshotInfo) -> ChosenSnapshot:
         "key_counts": info.key_counts,
         "passport": info.passport,
     }
+
+
+def get_moment(snapshot: Mapping[str, Any]) -> str | None:
+    """Return the time after which a chosen or a recorded snapshot has no writes, if it is known."""
+    moment: str | None = (snapshot.get("replay") or {}).get("recovered_to") or snapshot.get("taken_at")
+    return moment

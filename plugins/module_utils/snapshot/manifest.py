@@ -85,6 +85,7 @@ class Manifest(TypedDict, total=False):
     since: object
     restored_at: object
     recipients: object
+    replayed_to: object
     age: str
 
 

@@ -28,6 +28,8 @@ vault_recovery_seal: ""
 
 # Set to true to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
 vault_recovery_allow_other_product: false
+# Set to true to replay the archived Raft log without the store's log_key.
+vault_recovery_accept_unauthenticated_log: false
 # Set to true to restore even if OpenBao would remove audit devices that have no audit stanza in the node configuration.
 vault_recovery_allow_audit_removal: false
 # Address of the cluster that holds the key of a transit seal. The preflight checks that this cluster is unsealed.

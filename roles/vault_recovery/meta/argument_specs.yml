@@ -94,6 +94,10 @@ argument_specs:
             snapshot, and none of the later snapshots that it opens.
         type: str
         default: ""
+      vault_recovery_accept_unauthenticated_log:
+        description: Whether to replay the archived Raft log without the store's C(log_key). Anyone who can write to the store could have forged it.
+        type: bool
+        default: false
       vault_recovery_allow_other_product:
         description: Whether to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
         type: bool

@@ -22,6 +22,7 @@ __vault_recovery_variables:
   age_identity: "{{ vault_recovery_age_identity }}"
   snapshot_candidates: "{{ vault_recovery_snapshot_candidates }}"
   seal: "{{ vault_recovery_seal }}"
+  accept_unauthenticated_log: "{{ vault_recovery_accept_unauthenticated_log }}"
   allow_other_product: "{{ vault_recovery_allow_other_product }}"
   allow_audit_removal: "{{ vault_recovery_allow_audit_removal }}"
   transit_url: "{{ vault_recovery_transit_url }}"

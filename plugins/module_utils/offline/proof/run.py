@@ -57,6 +57,8 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
     checks = _complete(rehearsal, has_escrow=passport["seal_type"] != "shamir")
     trial = _make_trial(rehearsal, snapshot)
     notes = [f"{one['name']} is newer, but a recovery skips it: {one['problem']}" for one in snapshot.rejected]
+    if snapshot.replay:
+        notes.append(f"The proof has used {snapshot.title}.")
     if trial["passed"] or trial["failed"]:
         notes += _store(recording, trial)
     return {

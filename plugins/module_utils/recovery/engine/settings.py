@@ -84,6 +84,7 @@ class Settings:
     age_identity: str = ""
     snapshot_candidates: int = CANDIDATES
     seal: str = ""
+    accept_unauthenticated_log: bool = False
     allow_other_product: bool = False
     allow_audit_removal: bool = False
     transit_url: str | None = None

@@ -58,13 +58,17 @@ def get_staged_age(context: Context) -> float | None:
 
 
 def _list_better_stores(context: Context) -> list[dict[str, Any]]:
-    """Return the stores if they may have a better snapshot than the staged one, which is too old or missing."""
+    """Return the stores if they may have more than the staged snapshot: a newer one, or an archived log."""
     settings = context.settings
     if not isinstance(get_plan(context).case, RestoreStaged) or not settings.store:
         return []
     age = get_staged_age(context)
     is_recent = age is not None and age <= settings.rpo
-    return [] if is_recent else settings.stores
+    return [] if is_recent and not _has_log(settings) else settings.stores
+
+
+def _has_log(settings: Settings) -> bool:
+    return any(store.get("log_key") for store in settings.stores)
 
 
 def _is_store_optional(context: Context) -> bool:
@@ -95,7 +99,9 @@ def describe_choice(context: Context) -> list[str]:
     stores = _list_better_stores(context)
     if not stores or not _get_staged(context) or context.settings.snapshot != "latest":
         return []
-    if get_staged_age(context) is None:
+    if _has_log(context.settings):
+        reason = "The staged snapshot is a state without the archived log."
+    elif get_staged_age(context) is None:
         reason = "The age of the staged snapshot is unknown."
     else:
         reason = "The staged snapshot is older than the RPO objective."

@@ -14,7 +14,7 @@ from ..engine.context import Context
 from ..engine.operations import get_host, list_problems, on_hosts
 from ..engine.run import Operation
 from ..restore.host_steps import START_SECONDS
-from ..restore.preflight_steps import make_downloads
+from ..restore.snapshot_choice import make_downloads
 from . import certificate_steps
 from .progress import RebuildRun
 

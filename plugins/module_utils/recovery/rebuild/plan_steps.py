@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from datetime import datetime, timezone
 
 from ...backup.server_files import download
 from ...base.errors import RecoveryError, StoreError
@@ -19,9 +20,11 @@ from ...vault.route import open_socket
 from ..engine.context import Context
 from ..restore import escrow_steps, preflight_steps
 from ..restore.origin import check_origin
+from ..restore.plan_summary import describe_log
 from ..restore.progress import RestoreRun
 from ..restore.requirements import FREE_SPACE_FACTOR, Source
 from ..restore.risks import check_key_shares, find_risks
+from ..restore.snapshot_choice import make_downloads
 from . import questions
 from .program import choose_programs, find_program_problem, read_binary
 from .progress import RebuildRun
@@ -82,7 +85,7 @@ def _download(context: Context) -> None:
     for sha256, entry in wanted.items():
         if sha256 not in progress.stored or entry["path"] in replaced:
             continue
-        directory = None if context.run.check_mode else preflight_steps.make_downloads(context)
+        directory = None if context.run.check_mode else make_downloads(context)
         try:
             progress.files[sha256] = str(download(context.settings.stores, sha256, entry["size"], directory))
         except StoreError as error:
@@ -167,6 +170,7 @@ def _iter_plan(context: Context) -> Iterator[str]:
     if uncertified := ", ".join(progress.list_uncertified()):
         yield f"  - Create private keys on {uncertified}, and start behind a temporary CA."
     yield f"  - Restore {chosen.get('name') or chosen['path']}, taken {chosen.get('taken_at') or 'at an unknown time'}."
+    yield from (f"    {line}" for line in describe_log(chosen, datetime.now(timezone.utc)))
     if uncertified and progress.own_pki and context.takes_over is not False:
         yield f"  - In a takeover, offer to let the mount {progress.own_pki['mount']} sign their certificates."
     for need in questions.list_open_needs(progress):

@@ -13,7 +13,7 @@ from typing import Any
 
 from ...base.renamed import STEP_DETAILS, with_earlier_keys
 from ...base.user import user_name
-from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.manifest import known_product
 from ...vault.products import VAULT, name_product
 from ..engine.facts import PostcheckResult
@@ -54,11 +54,11 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     readable = data.get("readable_at") if recovered else None
     rto = (datetime.fromisoformat(readable) - started).total_seconds() if readable else None
     late = (now - started).total_seconds() > run_result.objective
-    taken_at = snapshot.get("taken_at")
+    moment = get_moment(snapshot)
     failover = data.get("failover") or {}
     # The old site of a failover can accept writes until the fence.
     last_write = datetime.fromisoformat(failover.get("fenced_at") or data["started_at"])
-    rpo = (last_write - datetime.fromisoformat(taken_at)).total_seconds() if taken_at else None
+    rpo = (last_write - datetime.fromisoformat(moment)).total_seconds() if moment else None
     rpo = None if rpo is not None and rpo < 0 else rpo
     # A planned failover takes its snapshot after the last write.
     rpo = 0.0 if failover.get("stopping") else rpo
@@ -108,6 +108,10 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         "dynamic_canaries": data.get("dynamic_canaries") or [],
         "steps": [{**step, "detail": with_earlier_keys(step["detail"], STEP_DETAILS)} for step in steps],
     }
+    if replay := snapshot.get("replay"):
+        record["snapshot"]["replay"] = replay
+    if log_notes := snapshot.get("log_notes"):
+        record["snapshot"]["log_notes"] = log_notes
     if backups := data.get("backups"):
         record["backups"] = backups
     if failover:

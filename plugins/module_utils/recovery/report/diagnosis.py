@@ -10,7 +10,7 @@ from typing import Any
 
 from ...base.errors import Code
 from ...base.times import format_time, parse_time
-from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.manifest import known_dependencies
 from ...snapshot.passport import get_passport
 from ...vault.server_log import ADVICE
@@ -76,7 +76,7 @@ REMOVED_BY_ORIGIN = (
 
 def describe_time(snapshot: ChosenSnapshot) -> str:
     """Return the time of a snapshot for a message, even if it is unknown."""
-    taken_at = parse_time(snapshot.get("taken_at"))
+    taken_at = parse_time(get_moment(snapshot))
     return format_time(taken_at) if taken_at else "the time of the snapshot"
 
 

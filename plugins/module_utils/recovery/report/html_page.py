@@ -201,6 +201,8 @@ def _build_snapshot_rows(record: RecoveryRecord, manifest: Manifest) -> list[tup
         ("Name", os.path.basename(snapshot["path"])),
         ("Store", snapshot["store"]),
         ("Taken at", _format_time(snapshot["taken_at"]) if snapshot["taken_at"] else None),
+        ("Recovered to", _format_time(snapshot["replay"]["recovered_to"]) if "replay" in snapshot else None),
+        *(("Archived log", note) for note in snapshot.get("log_notes", ())),
         ("Taken by", f"{taken_by.get('user')} on {taken_by.get('host')}" if isinstance(taken_by, dict) else None),
         ("Cluster", manifest.get("cluster_name")),
         ("Server version", manifest.get("vault_version")),

@@ -154,7 +154,10 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     if snapshot["path"] or record["status"] != RECOVERED:
         chosen = f"{snapshot['path']}, taken {snapshot['taken_at'] or 'at an unknown time'}"
         rows.append(("Snapshot", chosen if snapshot["path"] else "no snapshot was chosen"))
-        rows.append(("Age of the snapshot (RPO)", _format_measurement(record, "rpo")))
+        if replay := snapshot.get("replay"):
+            rows.append(("Recovered to", replay["recovered_to"]))
+        rows += [("Archived log", note) for note in snapshot.get("log_notes", ())]
+        rows.append(("Lost time (RPO)" if replay else "Age of the snapshot (RPO)", _format_measurement(record, "rpo")))
     # During most of a planned change, the old site serves the clients.
     time_name = "Duration of the change, mostly without an outage" if is_lossless(record) else "Recovery time (RTO)"
     rows.append((time_name, _format_measurement(record, "rto")))

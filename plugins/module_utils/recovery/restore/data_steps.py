@@ -14,6 +14,7 @@ from pathlib import Path
 
 from ...backup import upload
 from ...backup.download import SNAPSHOT_API, take_snapshot
+from ...backup.seal_check import check_seal
 from ...backup.verified_upload import before_upload
 from ...base.errors import Code, CustodesError, RecoveryError, VaultApiError, VaultError, VaultPermissionError
 from ...base.files import check_unused, read_json, reserved_json
@@ -180,7 +181,7 @@ def restore(context: Context) -> None:
 def _upload(
     context: Context, leader: VaultClient, nodes: Sequence[VaultClient], cluster_id: str | None
 ) -> tuple[upload.RestoreResult, bool]:
-    """Return the result, and whether it needed force. Without force, the server checks the sealed checksums."""
+    """Return the result, and whether the server had to accept the snapshot without checking the sealed checksums."""
     chosen = context.state["chosen"]
     send = partial(
         upload.restore,
@@ -193,15 +194,27 @@ def _upload(
         check=partial(check_lock, context.run.lock),
         sha256=chosen["sha256"],
     )
+    replay = chosen.get("replay")
+
+    def send_checked() -> tuple[upload.RestoreResult, bool]:
+        if replay and replay["base_sha256"] != chosen["sha256"]:
+            check_seal(leader, Path(replay["base_path"]), replay["base_sha256"], _UPLOAD_SECONDS)
+            return send(force=True), False
+        if context.settings.accept_unauthenticated_log and (chosen.get("manifest") or {}).get("replayed_to"):
+            check_seal(leader, Path(chosen["path"]), chosen["sha256"], _UPLOAD_SECONDS, only_key=True)
+            return send(force=True), True
+        return send(force=False), False
+
     if context.run.is_shamir:
         return send(force=True), True
+    has_earlier_seal = replay is not None and replay["changes_seal"]
     # These seals have only their configured keys. A forced restore would leave the node sealed for ever.
-    if context.run.seal_type in ("static", "transit"):
-        return send(force=False), False
+    if context.run.seal_type in ("static", "transit") and not has_earlier_seal:
+        return send_checked()
     reason = f"the token has no permission for {SNAPSHOT_API}"
     try:
         if _may_restore_unforced(leader):
-            return send(force=False), False
+            return send_checked()
     except VaultPermissionError:
         pass
     except VaultApiError as error:

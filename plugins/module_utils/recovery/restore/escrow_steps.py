@@ -29,9 +29,9 @@ from ...stores import open_store
 from ...vault.cluster import read_cluster
 from ..engine.context import Context
 from .escrow_choice import Candidate, Opens, find_newest_opened, find_obstacle, list_candidates, predict_by_marks
-from .preflight_steps import find_snapshot, make_downloads
 from .progress import RestoreRun
 from .requirements import get_seal_type
+from .snapshot_choice import describe_found, find_snapshot, make_downloads
 
 _OTHER_ROOT_KEY = "it has another root key than the escrow snapshot, so only its seal key opens it"
 _MAX_LISTED = 5
@@ -94,8 +94,8 @@ def combine(context: Context) -> None:
     if used:
         chosen = _apply_escrow(context, found, used.candidate)
     if found is not wanted:
-        is_older = found.copy.entry.taken_at <= wanted.copy.entry.taken_at
-        skipped = {"name": wanted.copy.entry.name, "store": wanted.copy.store.label, "problem": _OTHER_ROOT_KEY}
+        is_older = found.copy.entry.taken_at <= wanted.moment
+        skipped = {"name": wanted.title, "store": wanted.copy.store.label, "problem": _OTHER_ROOT_KEY}
         chosen["rejected"] = [*wanted.rejected, skipped] if is_older else wanted.rejected
     chosen["escrow"] = used.candidate.escrow.location if used else f"{chosen['store']}/{chosen['name']}"
     context.record(
@@ -142,12 +142,15 @@ def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) ->
     wants_newest = settings.snapshot == LATEST or os.path.isdir(settings.snapshot)
     # The escrow snapshot of a copy may lend its keys, but not its data.
     own = [one for one in usable if is_same_line(wanted.manifest or {}, one.candidate.escrow.manifest)]
-    if wants_newest and own and own[0].candidate.taken_at > wanted_at:
+    if wants_newest and own and own[0].candidate.taken_at > wanted.moment:
         return _download(context, own[0].candidate.escrow.copy), None
     keys = _read_keys(wanted)
     for one in usable:
         if one.opens(keys):
             return wanted, one
+    if wanted.base:
+        context.warn("No escrow snapshot opens the end of the log. A time before the change of the root key may work.")
+        return _choose(context, wanted.base, usable)
     # The operator who names a snapshot has asked for no other. Nor may a choice by time end at a later time.
     earlier = [one for one in own if one.candidate.taken_at <= wanted_at]
     if not (wanted.alternatives and earlier):
@@ -188,7 +191,7 @@ def _read_keys(found: FetchResult) -> Keys:
 
 def _apply_escrow(context: Context, found: FetchResult, candidate: Candidate) -> ChosenSnapshot:
     """Return the description of the combined snapshot. Check mode writes no file."""
-    chosen, name = found.to_dict(), found.copy.entry.name
+    chosen, name = describe_found(context, found), found.copy.entry.name
     if obstacle := find_obstacle(found.manifest or {}, get_passport(chosen), candidate.keys.passport):
         raise RecoveryError(
             f"Cannot open {name} with an escrow snapshot: {obstacle}. To restore the escrow snapshot itself, and lose "

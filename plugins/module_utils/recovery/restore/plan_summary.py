@@ -56,10 +56,13 @@ def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]
     cluster = manifest.get("cluster_name") or "unknown"
     location = f"{snapshot['store']}/{snapshot['name']}" if snapshot.get("store") else snapshot.get("path")
     yield f"Snapshot: {location} (cluster {cluster})"
-    if taken_at := snapshot.get("taken_at"):
+    if "replay" in snapshot:
+        yield f"Taken: {snapshot['taken_at']}"
+    elif taken_at := snapshot.get("taken_at"):
         yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data written since then will be lost."
     else:
         yield "Taken: unknown. Data written since the snapshot will be lost."
+    yield from describe_log(snapshot, now)
     if escrow := snapshot.get("escrow"):
         yield f"Escrow snapshot: {escrow}. Its recovery key shares become the unseal key shares of the cluster."
     if test := snapshot.get("restore_test"):
@@ -67,6 +70,14 @@ def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]
     if snapshot.get("verified") is False:
         yield "Check mode does not download the snapshot. If it is damaged, the recovery uses an older one."
         yield "Check mode takes the snapshot's details from the manifest. A real recovery reads them from the snapshot."
+
+
+def describe_log(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]:
+    """Yield how far the archived Raft log is replayed, and why not further."""
+    if replay := snapshot.get("replay"):
+        moment = replay["recovered_to"]
+        yield f"Log: replayed until {moment}, {_format_age(moment, now)} ago. Data written since then will be lost."
+    yield from snapshot.get("log_notes", ())
 
 
 def _describe_upload(snapshot: ChosenSnapshot) -> Iterator[str]:

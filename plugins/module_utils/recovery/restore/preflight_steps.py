@@ -10,19 +10,14 @@ import re
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
-from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
 from ...backup.catalog import Copy
-from ...backup.choice import choose_in_stores, require_one_cluster
 from ...backup.evidence import read_trials, summarize_found
-from ...backup.fetch import FetchResult, fetch, find
+from ...backup.fetch import FetchResult
 from ...backup.proven import judge
-from ...base.errors import ConfigError, CustodesError, FileError, RecoveryError
-from ...base.files import explain
-from ...base.module_options import empty_options
-from ...base.paths import make_directory
+from ...base.errors import CustodesError, RecoveryError
 from ...base.redaction import hide_url
 from ...base.text import escape_line
 from ...base.times import format_utc
@@ -30,9 +25,6 @@ from ...node.origin_query import query_nodes
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_dependencies
 from ...snapshot.passport import describe_rotation, get_passport
-from ...stores import open_store
-from ...stores.base import Store
-from ...stores.options import STORES_SPEC
 from ...stores.prefixes import describe_stray_character
 from ...vault import generate_root
 from ...vault.addresses import spelled_as
@@ -54,6 +46,7 @@ from .plan import NOTHING, REPLACE, VERIFY
 from .progress import RestorePlan, RestoreRun
 from .requirements import find_missing_stanzas
 from .risks import Risk, assess, summarize
+from .snapshot_choice import describe_found, find_snapshot
 
 _QUERY_SECONDS = 3.0
 
@@ -70,7 +63,7 @@ def choose(context: Context) -> None:
     if found.tampering:
         context.warn(found.tampering)
     _report_evidence(context, found)
-    chosen = context.clean(found.to_dict())
+    chosen = context.clean(describe_found(context, found))
     manifest = chosen.get("manifest") or Manifest()
     context.journal.get(RestoreRun).origin_urls = _list_origin_urls(context, manifest.get("node") or "")
     context.journal.get(RestoreRun).lacks_login = _lacks_login(context)
@@ -114,44 +107,6 @@ def _list_origin_urls(context: Context, manifest_node: str) -> list[str]:
         urls.insert(0, "".join(source.groups()))
     urls = spelled_as(urls, context.nodes)
     return [url for url in dict.fromkeys(urls) if url not in context.nodes]
-
-
-def find_snapshot(context: Context) -> FetchResult:
-    """Return the snapshot that the settings select. A download is repeated only if its file has changed."""
-    return _fetch(context) if context.settings.from_store else _find(context)
-
-
-def make_downloads(context: Context) -> Path:
-    """Return the directory for the snapshots from a store. Check mode does not create it."""
-    # The store determines the file names. In their own directory, they cannot replace a safety snapshot or a record.
-    downloads = context.directory / "downloads"
-    try:
-        if not context.run.check_mode:
-            make_directory(downloads)
-    except OSError as error:
-        raise FileError(f"Cannot create {downloads}: {explain(error)}.") from error
-    return downloads
-
-
-def _fetch(context: Context) -> FetchResult:
-    settings, check_mode = context.settings, context.run.check_mode
-    if empty := empty_options(STORES_SPEC, {"stores": settings.stores}):
-        raise ConfigError(f"{empty} The first store is vault_recovery_store.")
-    downloads = make_downloads(context)
-    stores, now = [open_store(store) for store in settings.stores], datetime.now(timezone.utc)
-    candidates = settings.snapshot_candidates
-
-    def fetch_from(sources: Sequence[Store]) -> FetchResult:
-        return fetch(sources, settings.snapshot, downloads, candidates, now, check_mode, settings.seal or None)
-
-    return choose_in_stores(stores, candidates, fetch_from)
-
-
-def _find(context: Context) -> FetchResult:
-    settings = context.settings
-    candidates = settings.snapshot_candidates
-    found = find(Path(settings.snapshot), candidates, datetime.now(timezone.utc), settings.seal or None)
-    return require_one_cluster(found, candidates)
 
 
 def _read_product(context: Context) -> str | None:

@@ -15,7 +15,7 @@ from ...base.text import escape_line, shorten_output
 from ...base.times import format_time, parse_time
 from ...base.untrusted import sanitize
 from ...node.server_config import has_key
-from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.key_check import shares_match
 from ...snapshot.manifest import known_dependencies
 from ...snapshot.passport import Passport, get_passport, secret_leases
@@ -87,7 +87,7 @@ def find_risks(snapshot: ChosenSnapshot, hosts: Hosts, clocks: Mapping[str, int]
         now: Unix time on the controller.
     """
     manifest, passport = snapshot.get("manifest") or {}, get_passport(snapshot)
-    dependencies, taken_at = known_dependencies(manifest), parse_time(snapshot.get("taken_at"))
+    dependencies, taken_at = known_dependencies(manifest), parse_time(get_moment(snapshot))
     has_audit_salt = "audit" in (snapshot.get("key_counts") or manifest.get("key_counts") or {})
     node_time, rekey = now + max(clocks.values(), default=0), snapshot.get("rekey")
     return [

@@ -1,0 +1,271 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Continue a chosen snapshot with its archived Raft log. If that fails for any reason, the snapshot stays chosen."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from datetime import datetime, timezone
+from itertools import takewhile
+from pathlib import Path
+
+from ..base.errors import CustodesError, SnapshotError
+from ..base.files import write_json
+from ..base.paths import discard_tree, make_directory, make_temporary_directory, remove_file, rename
+from ..base.text import escape_line
+from ..base.times import format_exact_time
+from ..raft_log.entries import Entry
+from ..raft_log.replay import Stop, replay
+from ..snapshot.archive import SnapshotInfo
+from ..snapshot.chosen import Replay
+from ..snapshot.manifest import Manifest, known_dependencies, manifest_path, read_manifest, verify
+from ..snapshot.names import SUFFIX, get_local_name
+from ..snapshot.passport import get_passport
+from ..stores.base import Store
+from .fetch import LATEST, FetchResult, fetch, parse_cutoff
+from .log_offers import Offer, list_offers
+from .restore_tests import describe_damage
+
+ACCEPT_VARIABLE = "vault_recovery_accept_unauthenticated_log"
+MAX_KEY_LOSS_PERCENT = 50.0
+"""The default of the rule that flags a snapshot."""
+_TABLES = {
+    "audit_devices": (b"core/audit", b"core/local-audit"),
+    "mounts": (b"core/mounts", b"core/local-mounts", b"core/auth", b"core/local-auth"),
+}
+"""The dependencies in a manifest, and the storage entries whose change outdates them."""
+
+
+@dataclass(frozen=True)
+class Goal:
+    """The state to reach.
+
+    Attributes:
+        name: the request that chose the snapshot. Only ``latest`` and a time use the log.
+        directory: the place for the result and its base. Without it, the result replaces the downloaded file.
+        check: keep no file.
+        repeats: an earlier replay of the same snapshot, whose result is wanted again.
+    """
+
+    name: str
+    directory: Path | None = None
+    check: bool = False
+    accepts_unauthenticated: bool = False
+    repeats: Replay | None = None
+
+
+def roll_forward(found: FetchResult, stores: Sequence[Store], goal: Goal) -> FetchResult:
+    """Return the snapshot with as much of its log as the goal wants and the archives have."""
+    cutoff = parse_cutoff(goal.name)
+    until = cutoff.timestamp() if cutoff and cutoff.tzinfo else None
+    if goal.name != LATEST and until is None and not goal.repeats:
+        return found
+    notes: list[str] = []
+    result = found
+    with _note_failure("Cannot read the archived log", notes.append):
+        result = _reuse(found, goal) or _use_best(found, list_offers(found, stores, until, notes.append), goal, notes)
+    if until and result.replay and until - result.moment.timestamp() >= 1:
+        notes.append(f"The usable log ends at {result.replay['recovered_to']}, before the requested time.")
+    result.log_notes = [escape_line(note[:2000]) for note in dict.fromkeys(notes)]
+    result.warnings = [*result.warnings, *result.log_notes]
+    return result
+
+
+def describe_replays(*snapshots: FetchResult) -> list[str]:
+    """Return the lines about the logs in a comparison of snapshots."""
+    lines = [f"Compared {one.title}." for one in snapshots if one.replay]
+    return lines + [note for one in snapshots for note in one.log_notes]
+
+
+@contextmanager
+def _note_failure(attempt: str, warn: Callable[[str], None]) -> Iterator[None]:
+    try:
+        yield
+    except Exception as error:  # noqa: BLE001 - not even a defect of the replay may prevent a recovery
+        reason = str(error) if isinstance(error, CustodesError) else f"{error!r:.200}."
+        warn(f"{attempt}, so its writes may be lost: {reason}")
+
+
+def _reuse(found: FetchResult, goal: Goal) -> FetchResult | None:
+    """Return the earlier result if its file still exists. The archive may have lost segments since then."""
+    if goal.repeats:
+        is_idle = goal.repeats["sha256"] == goal.repeats["base_sha256"]
+        path = found.path if is_idle else _locate(found, goal, "replayed")
+        with suppress(CustodesError, OSError):
+            info = verify(path)
+            if info.sha256 == goal.repeats["sha256"]:
+                return _describe(found, path, info, read_manifest(path), goal.repeats)
+    return None
+
+
+def _use_best(found: FetchResult, offers: Sequence[Offer], goal: Goal, notes: list[str]) -> FetchResult:
+    for offer in offers:
+        if not (offer.archive.is_authenticated or goal.accepts_unauthenticated):
+            notes.append(
+                f"{offer.store} has a log until {format_exact_time(offer.reading.complete_until)}, which is not used, "
+                "because the store has no log_key to authenticate it. The recovery kit has that key. To let a recovery "
+                f"trust everyone who can write to the store instead, set {ACCEPT_VARIABLE} to true."
+            )
+            continue
+        with _note_failure(f"Cannot replay the log in {offer.store}", notes.append):
+            return _predict(found, offer, goal, notes) if goal.check else _use(found, offer, goal, notes)
+    return found
+
+
+def _predict(found: FetchResult, offer: Offer, goal: Goal, notes: list[str]) -> FetchResult:
+    """Only a replay finds a mass deletion or a rekey, so check mode makes one too."""
+    # /tmp is often too small for a snapshot.
+    directory = Path(make_temporary_directory("/var/tmp", "custodes-"))  # noqa: S108 - the new directory is private
+    try:
+        result = _use(found, offer, replace(goal, directory=directory), notes)
+    finally:
+        discard_tree(directory)
+    if result.base and result.path != result.base.path and goal.directory:
+        result.path = goal.directory / result.path.name
+    else:
+        result.path = found.path
+    with suppress(CustodesError, OSError):
+        result.changed = verify(result.path) != result.info
+    return result
+
+
+def _use(found: FetchResult, offer: Offer, goal: Goal, notes: list[str]) -> FetchResult:
+    if goal.directory:
+        make_directory(goal.directory)
+    base = _get_base(found, offer, goal)
+    dest = _locate(base, goal, "replayed")
+    try:
+        result = _replay(base, offer, dest, goal, notes)
+        if result.moment < found.moment:
+            _remove(dest)
+            return found
+        if not goal.directory and result.path != found.path:
+            rename(result.path, found.path.name)
+            rename(manifest_path(result.path), manifest_path(found.path).name)
+            result.path = found.path
+        return result
+    finally:
+        if not goal.directory:
+            _remove(dest)
+            _remove(_locate(found, goal, "base"))
+
+
+def _locate(found: FetchResult, goal: Goal, role: str) -> Path:
+    if goal.directory:
+        return goal.directory / f"{get_local_name(found.copy.entry.name).removesuffix(SUFFIX)}_{role}{SUFFIX}"
+    return found.path.with_name(f".{found.path.name}.{role}")
+
+
+def _remove(path: Path) -> None:
+    remove_file(manifest_path(path))
+    remove_file(path)
+
+
+def _get_base(found: FetchResult, offer: Offer, goal: Goal) -> FetchResult:
+    """Return the verified file that the offer continues."""
+    if offer.base == found.copy and not goal.check:
+        return found
+    name = offer.base.entry.name
+    base = fetch(
+        [offer.base.store], name, goal.directory or _locate(found, goal, "base"), 1, datetime.now(timezone.utc)
+    )
+    if damage := describe_damage(base.restore_test):
+        raise SnapshotError(f"It continues {name}, but {damage}.")
+    return replace(
+        found,
+        **{field: getattr(base, field) for field in ("copy", "path", "manifest", "info", "restore_test")},
+        rejected=[one for one in found.rejected if one["name"] != name],
+        warnings=list(dict.fromkeys([*found.warnings, *base.warnings])),
+    )
+
+
+def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, notes: list[str]) -> FetchResult:
+    info = base.info
+    if info is None or info.sha256 != offer.sha256:
+        raise SnapshotError(f"{base.title} is not the snapshot that the log continues.")
+    last_index = goal.repeats["index"] if goal.repeats else offer.last_index
+    end, reasons = offer.reading.complete_until, [offer.reading.problem]
+    outdated: dict[str, int] = {}
+    path, earlier = base.path, None
+    if last_index > info.index:
+        with suppress(CustodesError, OSError):
+            earlier = verify(dest)
+        entries = _watch_tables(takewhile(lambda entry: entry.index <= last_index, offer.reading), outdated)
+        replayed = replay(base.path, info.sha256, entries, dest, MAX_KEY_LOSS_PERCENT if goal.name == LATEST else None)
+        if replayed.stop is Stop.MASS_DELETION:
+            reasons = [replayed.reason, f"To include it, request the time {format_exact_time(end)}."]
+        elif replayed.stop is not Stop.END or offer.reading.problem:
+            reasons = [replayed.reason or offer.reading.problem]
+        if any(reasons) and replayed.index < last_index:
+            end = replayed.time
+        path, info = dest, replayed.info
+    moment = max(datetime.fromtimestamp(end, timezone.utc), base.moment).isoformat(timespec="milliseconds")
+    facts = _make_facts(base, info, offer, moment)
+    manifest = base.manifest
+    if path == dest:
+        manifest = _update_manifest(base, info, facts, [name for name in outdated if outdated[name] <= info.index])
+        write_json(manifest_path(dest), manifest)
+    if goal.repeats and goal.repeats["sha256"] == info.sha256:
+        facts["recovered_to"] = goal.repeats["recovered_to"]
+    elif any(reasons):
+        notes.append(f"The replay stops at {moment}, and later writes are lost. {' '.join(reasons)}")
+    if not facts["authenticated"]:
+        notes.append(f"The log in {offer.store} was not authenticated.")
+    result = _describe(base, path, info, manifest, facts)
+    result.changed = base.changed or (path == dest and earlier != info)
+    return result
+
+
+def _watch_tables(entries: Iterable[Entry], outdated: dict[str, int]) -> Iterator[Entry]:
+    """Yield the entries, and keep the index at which each of _TABLES first occurs."""
+    for entry in entries:
+        if b"core/" in entry.data:
+            for name, keys in _TABLES.items():
+                if any(key in entry.data for key in keys):
+                    outdated.setdefault(name, entry.index)
+        yield entry
+
+
+def _make_facts(base: FetchResult, info: SnapshotInfo, offer: Offer, moment: str) -> Replay:
+    before, after = get_passport(base.to_dict()), info.passport
+    return {
+        "recovered_to": moment,
+        "index": info.index,
+        "sha256": info.sha256,
+        "store": offer.store,
+        "authenticated": offer.archive.is_authenticated,
+        "changes_seal": (before["seal_type"], before["key_id"]) != (after["seal_type"], after["key_id"]),
+        "base_path": str(base.path),
+        "base_sha256": offer.sha256,
+    }
+
+
+def _update_manifest(base: FetchResult, info: SnapshotInfo, facts: Replay, outdated: Sequence[str]) -> Manifest:
+    manifest: Manifest = {**(base.manifest or {}), "replayed_to": facts["recovered_to"]}
+    manifest.update({"index": info.index, "term": info.term, "size": info.size, "sha256": info.sha256})
+    manifest.update({"key_counts": info.key_counts, "passport": info.passport})
+    if facts["changes_seal"]:
+        manifest.update({"seal_type": info.passport["seal_type"], "seal_key_id": None})
+    if outdated:
+        dependencies = known_dependencies(manifest)
+        dependencies["unreadable"].update(dict.fromkeys(outdated, "They have changed in the replayed log."))
+        manifest["dependencies"] = dependencies
+    return manifest
+
+
+def _describe(
+    base: FetchResult, path: Path, info: SnapshotInfo, manifest: Manifest | None, facts: Replay
+) -> FetchResult:
+    result = replace(base, path=path, info=info, manifest=manifest, replay=facts, base=base)
+    if facts["changes_seal"]:
+        # This field comes from the sealed checksums, which are those of the base.
+        info.passport["newer_key_id"] = ""
+    if info.passport["key_generation"] != get_passport(base.to_dict())["key_generation"]:
+        result.rekey = (
+            "The replayed log has a rekey or a seal key change. Use the key shares and the seal key that were valid at "
+            f"{facts['recovered_to']}. For the earlier ones, request {base.title} by name."
+        )
+    return result
