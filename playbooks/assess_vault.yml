@@ -10,7 +10,7 @@
 #
 # vault_store  Snapshot store, or a list of stores. The snapshots may be from other tools. Default: the stores of protect_vault.
 # vault_escrow_stores  Stores with escrow snapshots, if these are not in the folder `escrow` of vault_store.
-# vault_rpo  Maximum age of the newest snapshot, such as 30m. Default: that of the backup that wrote it, or else 26h.
+# vault_rpo  Maximum loss of data, such as 10s or 30m. Default: that of the backup, or else 26h.
 # vault_assess_region  Region or site of the cluster. Default: the option vault_region of a store, or the region in AWS host names.
 # vault_assess_seal_region  Region or site of the key of an auto-unseal. Default: the region in the ID of an AWS or Google key.
 # vault_assess_vault  Connection and login options, as in the Vault modules. By default, those of the kit, or VAULT_ADDR and your token.

@@ -3,7 +3,7 @@
 #
 # __assess_vault  Connection and login options, as in the Vault modules. {} means VAULT_ADDR and the user's token.
 # __assess_stores  List of stores with their credentials, as the filter `stores` returns it. It may be empty.
-# __assess_rpo  Maximum age of the newest snapshot. Empty means that of the backup.
+# __assess_rpo  Maximum loss of data. Empty means that of the backup.
 # __assess_directory  Directory for the page and the JSON.
 # __assess_fail_on  never, fails or unknown.
 #

@@ -27,7 +27,7 @@ options:
     required: false
   rpo:
     description:
-      - Maximum age of the newest snapshot in seconds, or a duration such as V(30m).
+      - Maximum loss of data in seconds, or a duration such as V(30m).
       - By default, it is the objective of the backup that wrote the snapshot, or else 26 hours.
     type: raw
   cluster_region:

@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle
 from .backup import RECOVERY_ROLE
 from .pki import write_private
 from .processes import LabError, Server, wait_for
+from .recovery import Recovery
 from .seed import create_approle
 from .writer import MOUNT, Writer
 
@@ -55,6 +56,22 @@ def list_lost(origin, writer):
     """Return the acknowledged writes that the cluster does not have."""
     listing = origin.cluster.wait_active().client(origin.root_token).list(writer.prefix)
     return writer.list_lost(listing["data"]["keys"] if listing else [])
+
+
+def recover(origin, store, moment="latest"):
+    """Replace the nodes with empty ones, and run the recovery. Return its outcome. Raises LabError if it fails."""
+    origin.cluster.wipe_and_start()
+    directory = origin.cluster.directory / secrets.token_hex(4)
+    outcome = Recovery.of(origin, directory, store=store, snapshot=moment).run()
+    if outcome.rc:
+        raise LabError(f"The recovery failed:\n{outcome.output}")
+    return outcome
+
+
+def list_segments(s3, store):
+    """Return the size of each object of the archive, by key."""
+    pages = s3.s3().get_paginator("list_objects_v2").paginate(Bucket=store["bucket"], Prefix=f"{store['prefix']}/log/")
+    return {one["Key"]: one["Size"] for page in pages for one in page.get("Contents", ())}
 
 
 class Agent(Server):

@@ -70,7 +70,7 @@ def observe_cluster(
     if not cluster.problem:
         cluster = replace(cluster, generates_root=_generates_root(client))
         try:
-            cluster = _read_with_login(cluster, client, health.raft_applied_index or 0, options, environ, needs_keys)
+            cluster = _read_with_login(cluster, client, options, environ, needs_keys)
         finally:
             client.logout()
         leader = health.leader_address or connection.url
@@ -104,6 +104,7 @@ def _describe(health: NodeHealth) -> Cluster:
         seal=(seal.get("type") or "auto") if seal and health.initialized else Unknown("The seal status is not known."),
         threshold=seal.get("threshold") or 0,
         shares=seal.get("shares") or 0,
+        applied_index=health.raft_applied_index or 0,
         voters=unknown,
         mounts=unknown,
         login=unknown,
@@ -116,7 +117,6 @@ def _describe(health: NodeHealth) -> Cluster:
 def _read_with_login(
     cluster: Cluster,
     client: VaultClient,
-    index: int,
     options: Mapping[str, Any],
     environ: Mapping[str, str],
     needs_keys: bool,
@@ -163,7 +163,7 @@ def _read_with_login(
     read_pki = partial(read_deadlines, now=time.time(), has_namespaces=has_namespaces(cluster.product, cluster.version))
     return replace(
         cluster,
-        voters=read(lambda survey: read_voters(survey.read, index), f"read on {AUTOPILOT}"),
+        voters=read(lambda survey: read_voters(survey.read, cluster.applied_index), f"read on {AUTOPILOT}"),
         mounts=mounts,
         lacks_audit_device=read(lambda survey: not survey.read("sys/audit"), "read and sudo on sys/audit"),
         login=Login() if lacks_mount else read(_read_recovery_login, login_permission),

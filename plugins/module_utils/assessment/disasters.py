@@ -16,6 +16,7 @@ from ..snapshot.manifest import known_dependencies
 from .estate import ALL, FAILS, NONE, SURVIVES, UNKNOWN, Estate, Verdict, rank
 from .facts import Backups, Lock, Login, Snapshot, Unknown
 from .fixes import LOCK
+from .log_archive import measure_risk
 from .places import PORTABLE_SEALS
 from .recovery import describe_shares, get_seal, judge_restore, list_present_keys
 from .standby import judge_standby
@@ -222,7 +223,10 @@ def _open_with_escrow(estate: Estate, store: Backups, escrow: Snapshot) -> Verdi
     if escrow.opened:
         name, taken_at = escrow.opened
         why = f"The escrow snapshot {escrow.name} in {store.label} opens {name}."
-        verdict = replace(verdict, why=why, seconds_at_risk=max(round(estate.now - taken_at), 0))
+        age = max(round(estate.now - taken_at), 0)
+        sources = [one for one in estate.stores if isinstance(one.snapshot, Snapshot) and one.snapshot.name == name]
+        seconds = min((measure_risk(estate, source, age).seconds for source in sources), default=age)
+        verdict = replace(verdict, why=why, seconds_at_risk=seconds)
     fit = compare_keys(escrow.manifest, today)
     if fit is Fit.CURRENT:
         return verdict

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from ..backup.schedule import DEFAULT_RPO
-from .facts import Backups, Cluster, Regions, Snapshot, Standby, Unknown
+from ..backup.schedule import DEFAULT_RPO, MIN_RPO
+from .facts import Backups, Cluster, Log, Regions, Snapshot, Standby, Unknown
 from .fixes import Fixes
 from .places import Places
 
@@ -88,8 +88,13 @@ class Estate:
 
     @property
     def objective(self) -> int:
-        """The maximum age of a snapshot in seconds."""
+        """The seconds of data that may be lost."""
         return round(self._chosen_rpo or DEFAULT_RPO)
+
+    @property
+    def requires_log(self) -> bool:
+        """Whether only a log archive can keep the objective."""
+        return self.objective < MIN_RPO
 
     @property
     def key_id(self) -> str:
@@ -133,6 +138,7 @@ class Estate:
 
     @property
     def _chosen_rpo(self) -> float | None:
-        """The user's objective, or else that of the backup that wrote the newest snapshot."""
+        """The user's objective, or else that of the log archive, or of the backup that wrote the newest snapshot."""
+        of_logs = [store.log.rpo for store in self.stores if isinstance(store.log, Log)]
         recorded = [snapshot.manifest.get("rpo_seconds") for snapshot in self.snapshots[:1]]
-        return next(filter(None, [self.rpo, *recorded]), None)
+        return next(filter(None, [self.rpo, *of_logs, *recorded]), None)

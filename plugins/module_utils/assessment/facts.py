@@ -130,6 +130,7 @@ class Cluster:
         generates_root: whether the server generates a root token for key shares without a token.
         keys: the passport that a snapshot of today would have, as far as it describes the keys.
         is_local: whether the assessment runs on a node of the cluster.
+        applied_index: the Raft index at the start of the assessment, or 0 if it is not known.
     """
 
     url: str
@@ -151,6 +152,7 @@ class Cluster:
     certificates: Sequence[Certificate | Unknown] = ()
     lacks_audit_device: bool | Unknown = False
     pki: Deadlines | Unknown = field(default_factory=Deadlines)
+    applied_index: int = 0
 
     @property
     def identity(self) -> Identity:
@@ -196,6 +198,26 @@ class NoSnapshot:
 
     reason: str
     is_mixed: bool = False
+
+
+@dataclass(frozen=True)
+class Log:
+    """The archived Raft log that continues a store's snapshot.
+
+    Attributes:
+        rpo: the objective of the service that writes it.
+        seconds_at_risk: the time whose writes a replay lacks. A time without writes does not count.
+        is_silent: whether even the empty segments of an idle cluster have stopped.
+        problem: the reason why a replay ends before the newest segment, or empty.
+        doubt: the reason why `seconds_at_risk` is not certain.
+    """
+
+    rpo: float
+    seconds_at_risk: int
+    proven_at: float = 0
+    is_silent: bool = False
+    problem: str = ""
+    doubt: Unknown | None = None
 
 
 class Lock(NamedTuple):
@@ -245,3 +267,4 @@ class Backups:
     shares_account: bool = False
     trials: Sequence[Trial] = ()
     kit: KitRecord | Unknown | None = None
+    log: Log | Unknown | None = None

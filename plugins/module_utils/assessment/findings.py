@@ -13,6 +13,7 @@ from ..vault.products import OPENBAO, RESTORE_ADVISORIES, VAULT, find_restore_fi
 from .estate import FAILS, SURVIVES, Estate, Finding
 from .facts import Certificate, Elector, Snapshot, Unknown
 from .kit import check_kit
+from .log_archive import check_log_archives
 from .pki import check_pki
 from .places import KEY_ARN
 from .proof import find_rotation
@@ -24,7 +25,16 @@ EXPIRY_WARNING = 30 * 86400
 
 def list_findings(estate: Estate) -> list[Finding]:
     """Return each finding once."""
-    checks = (_check_cluster, _check_version, _check_seal_key, check_pki, _check_stores, check_kit, _check_places)
+    checks = (
+        _check_cluster,
+        _check_version,
+        _check_seal_key,
+        check_pki,
+        _check_stores,
+        check_log_archives,
+        check_kit,
+        _check_places,
+    )
     return list(dict.fromkeys(finding for check in checks for finding in check(estate)))
 
 

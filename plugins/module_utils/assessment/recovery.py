@@ -14,6 +14,7 @@ from ..snapshot.passport import Passport
 from ..vault.health import NodeHealth
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
 from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
+from .log_archive import measure_risk
 from .places import PORTABLE_SEALS
 from .proof import add_restores
 
@@ -56,13 +57,17 @@ def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age:
     needs = list_keys(snapshot.passport, is_escrow=snapshot.is_escrow)
     if not snapshot.taken_at or age < -CLOCK_TOLERANCE:
         return Verdict(UNKNOWN, UNKNOWN, f"{subject}, which has no time, or a time in the future.", renew)
-    if age > estate.objective and not any_age:
-        why = f"{subject}, which is {format_age(age)} old. The objective is {format_age(estate.objective)}."
-        return Verdict(FAILS, SOME, why, renew, age, needs=needs)
-    if doubt := snapshot.doubt or _find_doubt(snapshot, cluster, is_own, checks):
+    risk = measure_risk(estate, store, max(age, 0))
+    if risk.is_too_high and not any_age:
+        why = f"{subject}, which is {format_age(age)} old. The objective is {format_age(estate.objective)}. {risk.why}"
+        return Verdict(FAILS, SOME, why.strip(), renew, risk.seconds, needs=needs)
+    log_doubt = None if any_age else risk.doubt
+    if doubt := snapshot.doubt or _find_doubt(snapshot, cluster, is_own, checks) or log_doubt:
         return replace(estate.unknown(doubt, f"{subject}, which is {format_age(age)} old.", renew), needs=needs)
     why = f"{subject}, which {'is intact' if snapshot.was_read else 'the backup has verified'}."
-    return add_restores(estate, snapshot, Verdict(SURVIVES, SOME, why, seconds_at_risk=max(age, 0), needs=needs))
+    if risk.seconds < age:
+        why += f" {risk.why}"
+    return add_restores(estate, snapshot, Verdict(SURVIVES, SOME, why, seconds_at_risk=risk.seconds, needs=needs))
 
 
 def _is_from(snapshot: Snapshot, cluster: Cluster) -> bool | None:

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ..backup.lineage import identify, relate
+from ..backup.objective import Objective
 from ..backup.standby import MAX_LAG_SECONDS
 from ..vault.products import OPENBAO
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age, rank
@@ -97,8 +98,10 @@ def _judge_staged(estate: Estate, site: str, staged: Staged | Unknown) -> Verdic
     age, why = round(estate.now - staged.taken_at), f"{site} has staged {staged.name} on {staged.host}"
     if age < -CLOCK_TOLERANCE:
         return Verdict(UNKNOWN, UNKNOWN, f"{why}, which has a time in the future.", protect)
-    if age > estate.objective:
-        why += f", which is {format_age(age)} old, and the objective is {format_age(estate.objective)}."
+    # A standby stages only snapshots, also if the log is archived.
+    limit = Objective.from_seconds(estate.objective).snapshots or estate.objective
+    if age > limit:
+        why += f", which is {format_age(age)} old, and the objective is {format_age(limit)}."
         return Verdict(FAILS, SOME, why, protect, age)
     today = estate.cluster.keys
     if isinstance(today, Unknown):

@@ -29,8 +29,9 @@ from ..stores.base import Store
 from ..stores.encrypted import FIELD
 from ..stores.options import parse_store
 from ..stores.s3_client import Bucket
-from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
+from .facts import Backups, Cluster, Log, NoSnapshot, Snapshot, Unknown
 from .locks import observe_lock
+from .log_status import observe_log
 
 MAX_DOWNLOAD = 256 * 2**20
 """Size in bytes of the largest snapshot to verify. The limit keeps an assessment within seconds."""
@@ -65,13 +66,13 @@ def observe_stores(stores: Sequence[Mapping[str, Any] | str], cluster: Cluster, 
 
 
 def _observe_with_escrow(options: Mapping[str, Any], cluster: Cluster, now: float) -> list[_Observed]:
-    own, folder = _observe(options, now), locate_escrow(options)
+    own, folder = _observe(options, cluster, now), locate_escrow(options)
     if cluster.seal == "shamir" or isinstance(own.backups.snapshot, Unknown):
         return [own]
     escrows: list[Escrow] = []
     with suppress(FileError):
         escrows = list_escrows(open_store(folder), datetime.fromtimestamp(now, timezone.utc))
-    escrow = _observe(folder, now, _choose_escrow(escrows, cluster))
+    escrow = _observe(folder, cluster, now, _choose_escrow(escrows, cluster))
     if escrows and isinstance(unusable := escrow.backups.snapshot, NoSnapshot):
         return [own._replace(backups=replace(own.backups, rejected=[*own.backups.rejected, unusable.reason]))]
     return [own, escrow] if _may_have_escrow(escrow.backups) else [own]
@@ -109,7 +110,7 @@ def _may_have_escrow(folder: Backups) -> bool:
     return isinstance(snapshot, Snapshot) and snapshot.is_escrow
 
 
-def _observe(options: Mapping[str, Any], now: float, name: str = LATEST) -> _Observed:
+def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, name: str = LATEST) -> _Observed:
     store = open_store(options)
     shown = {name: options[name] for name in _SHOWN_OPTIONS if name in options}
 
@@ -137,8 +138,18 @@ def _observe(options: Mapping[str, Any], now: float, name: str = LATEST) -> _Obs
         return without(snapshot)
     backups = Backups(store.label, shown, snapshot, rejected)
     if not snapshot.is_escrow:
-        backups = replace(backups, trials=read_trials(store), kit=_read_kit(store))
+        log = _read_log(store, snapshot, cluster)
+        backups = replace(backups, trials=read_trials(store), kit=_read_kit(store), log=log)
     return _Observed(observe_lock(backups, store, options), found)
+
+
+def _read_log(store: Store, snapshot: Snapshot, cluster: Cluster) -> Log | Unknown | None:
+    try:
+        log = observe_log(store, snapshot, cluster.applied_index)
+    except FileError as error:
+        return _describe_failure(error)
+    # Without the private age key, the entries are as unreadable as the snapshot.
+    return replace(log, doubt=snapshot.doubt) if log and snapshot.doubt else log
 
 
 def _read_kit(store: Store) -> KitRecord | Unknown | None:

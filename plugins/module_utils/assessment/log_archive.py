@@ -1,0 +1,78 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Conclude from the log archive how many seconds are at risk, and what is wrong with it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from .estate import Estate, Finding, format_age
+from .facts import Backups, Log, Snapshot, Unknown
+
+MAX_PROOF_AGE = 26 * 3600
+"""The archive proves itself daily."""
+
+
+class Risk(NamedTuple):
+    """The seconds that a recovery would lose. `why` has the part of the archive in that, and may be empty."""
+
+    seconds: int
+    is_too_high: bool = False
+    why: str = ""
+    doubt: Unknown | None = None
+
+
+def measure_risk(estate: Estate, store: Backups, age: int) -> Risk:
+    """Return the risk of a store whose snapshot has this age in seconds."""
+    log = store.log
+    # A snapshot is only by chance younger than an objective of seconds.
+    needs_log = estate.requires_log or age > estate.objective
+    if not isinstance(log, Log):
+        if log and estate.requires_log:
+            return Risk(age, doubt=log)
+        return Risk(age, needs_log, "No log archive continues it." if estate.requires_log else "")
+    if doubt := log.doubt or (None if log.problem else _doubt_proof(estate, log)):
+        return Risk(age, doubt=doubt if needs_log else None)
+    seconds = min(age, log.seconds_at_risk)
+    why = f"With the log archive, {format_age(seconds)} are at risk. {log.problem}".strip()
+    if log.rpo > estate.objective:
+        return Risk(seconds, True, f"{why} The archive may lag by {format_age(log.rpo)}.")
+    is_behind = bool(log.problem) or log.seconds_at_risk > estate.objective
+    return Risk(seconds, needs_log and is_behind, why)
+
+
+def check_log_archives(estate: Estate) -> Iterator[Finding]:
+    """Yield the findings of each store that has an archive, or needs one."""
+    for store in estate.stores:
+        log, snapshot = store.log, store.snapshot
+        needs_log = estate.requires_log and isinstance(snapshot, Snapshot) and not snapshot.is_escrow
+        if isinstance(log, Log):
+            yield from _check_log(estate, store.label, log)
+        elif needs_log and log:
+            yield Finding("log_lagging", f"The log archive may lag. {log.reason}", checked=False)
+        elif needs_log:
+            message = f"No log archive continues the newest snapshot in {store.label}."
+            yield Finding("log_lagging", message, estate.fixes.protect())
+
+
+def _check_log(estate: Estate, label: str, log: Log) -> Iterator[Finding]:
+    subject, fix = f"The log archive in {label}", estate.fixes.protect()
+    advice = "Check custodes-raft-log.service on the leader."
+    if log.doubt:
+        yield Finding("log_lagging", f"{subject} may lag. {log.doubt.reason}", checked=False)
+    elif log.problem:
+        yield Finding("log_untrusted", f"{subject} cannot be replayed to its end. {log.problem}", fix)
+    elif log.seconds_at_risk > log.rpo:
+        yield Finding("log_lagging", f"{subject} is {format_age(log.seconds_at_risk)} behind. {advice}", fix)
+    elif log.is_silent:
+        yield Finding("log_lagging", f"{subject} has every write so far, but gets no new segments. {advice}", fix)
+    if doubt := _doubt_proof(estate, log):
+        yield Finding("log_unproven", f"{label}: {doubt.reason}", fix)
+
+
+def _doubt_proof(estate: Estate, log: Log) -> Unknown | None:
+    if estate.now - log.proven_at <= MAX_PROOF_AGE:
+        return None
+    return Unknown(f"The log archive has passed no proof in the last {format_age(MAX_PROOF_AGE)}.")
