@@ -30,7 +30,8 @@ _HARDENING = (
     *("SystemCallFilter=@system-service", "SystemCallFilter=~@privileged @resources"),
 )
 _EMPTIED = ("/media", "/mnt", "/opt", "/srv", "/var")
-_OF_THE_AGENT = ("/opt/custodes", "/var/lib/ca-certificates", "/var/lib/sss/pipes", "/var/run")
+_OF_THE_AGENT = ("/opt/custodes", "/var/lib/ca-certificates", "/var/run/netconfig", "/var/run/NetworkManager")
+"""Its packages, and the targets of links to the system's CAs and to resolv.conf."""
 _PRIVATE = (
     *("/boot", "/run/secrets", "/run/log", "/opt/vault/tls", "/opt/openbao/tls", "/etc/custodes/credentials"),
     *(f"/etc/{name}" for name in ("shadow", "shadow-", "gshadow", "gshadow-", "krb5.keytab", "ssh", "credstore")),
