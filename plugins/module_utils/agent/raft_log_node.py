@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import math
+import os
 import shutil
 import time
 from collections.abc import Collection, Mapping
@@ -13,10 +14,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ..backup import job, state
+from ..backup import job, restore_note, state
 from ..backup.download import Source
 from ..backup.own_site import OwnSite, read_own_record
-from ..backup.restore_note import read_note
 from ..backup.settings import Settings
 from ..base.errors import BusyError, ConfigError, FileError, SnapshotError
 from ..base.files import new_file
@@ -26,10 +26,13 @@ from ..raft_log.files import NodeLog
 from ..raft_log.proof import MAX_SPOOL_BYTES
 from ..raft_log.service import Leader, Options
 from ..raft_log.shipper import OwnSnapshot
+from ..raft_log.status import Mailbox
 from ..snapshot.archive import SnapshotInfo
 from ..stores.options import parse_stores
 from ..vault import auth
 from ..vault.client import VaultClient
+
+RECOVERY_LOCK = "/run/vault-recovery.lock"
 
 
 class OwnNode:
@@ -58,7 +61,7 @@ class OwnNode:
         note = None
         # The backup job reports a damaged note.
         with suppress(FileError):
-            note = read_note(health.get("cluster_id"))
+            note = restore_note.read_note(health.get("cluster_id"))
         record = read_own_record(self._config)
         # A listener may redact the version.
         version = health.get("version") or self._manifest.get("vault_version") or ""
@@ -67,7 +70,7 @@ class OwnNode:
 
     def read_snapshot(self) -> OwnSnapshot | None:
         path = self._settings.state_directory / state.STATE
-        changed_at = path.stat().st_mtime_ns if path.exists() else 0
+        changed_at = _read_change_time(path)
         if changed_at == self._state_time:
             return self._snapshot
         known = state.load(path.parent)
@@ -82,6 +85,10 @@ class OwnNode:
         return self._snapshot
 
     def back_up(self, labels: Collection[str]) -> None:
+        # Until a recovery has left its note, the data is not final, and the job would flag the restore as a loss.
+        is_recovering = _read_change_time(RECOVERY_LOCK) > _read_change_time(restore_note.NOTE_FILE)
+        if is_recovering and not Mailbox(self._settings.state_directory).get_open_request():
+            raise BusyError(f"A recovery holds {RECOVERY_LOCK}.")
         situation = self._leader, self._snapshot
         if situation == self._flagged:
             raise SnapshotError(
@@ -118,6 +125,13 @@ class OwnNode:
 
             with Source(client).download(self._settings.first_byte_timeout) as download:
                 return download.verify(write)
+
+
+def _read_change_time(path: str | Path) -> int:
+    try:
+        return os.stat(path).st_mtime_ns
+    except FileNotFoundError:
+        return 0
 
 
 def _read_options(section: object, settings: Settings) -> Options:

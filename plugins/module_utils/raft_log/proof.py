@@ -52,26 +52,26 @@ class _Spool:
     """The entries of one history, in a file without a name."""
 
     def __init__(self, file: IO[bytes], log: NodeLog, after: int) -> None:
-        self._file, self._log, self._index = file, log, after
+        self._file, self._log, self.index = file, log, after
         self.size = 0
         self.last_command = 0
 
     def catch_up(self) -> None:
         applied = self._log.read_applied_index()
-        while self._index < applied and (entries := self._log.read(self._index, SEGMENT_BYTES)):
+        while self.index < applied and (entries := self._log.read(self.index, SEGMENT_BYTES)):
             if any(entry.is_restore for entry in entries):
                 raise RaftLogError("A snapshot was restored during the proof.")
             if self.size > MAX_SPOOL_BYTES:
                 raise RaftLogError(f"The log grew by more than {MAX_SPOOL_BYTES >> 20} MiB during the proof.")
             self._file.seek(self.size)
             self.size += self._file.write(marshal.dumps([tuple(entry) for entry in entries]))
-            self._index = entries[-1].index
+            self.index = entries[-1].index
             self.last_command = max([self.last_command, *(one.index for one in entries if one.kind == COMMAND)])
 
     def read(self, after: int) -> Iterator[Entry]:
         self._file.seek(0)
         while self._file.tell() < self.size:
-            entries = map(Entry._make, marshal.load(self._file))
+            entries = map(Entry._make, marshal.load(self._file))  # noqa: S302 - only this process has the file
             yield from (entry for entry in entries if entry.index > after)
 
 
@@ -117,6 +117,8 @@ class Prover:
                     shipper.wake.set()
                 wait_until(lambda: all(not one.chain or one.chain.index >= index for one in starts), STORE_SECONDS)
                 spool.catch_up()
+                if not oldest <= base.index <= index <= spool.index:
+                    raise RaftLogError(f"The log of this node does not cover the indexes {base.index} to {index}.")
                 if difference := compare(first, base.sha256, spool.read(base.index), later, self._directory):
                     raise DifferenceError(difference)
                 if not any(entry.kind == COMMAND and entry.index <= index for entry in spool.read(base.index)):
@@ -179,8 +181,8 @@ class DifferenceError(RaftLogError):
 def _read_back(start: Chain, entries: Iterable[Entry], index: int) -> None:
     """Raise ArchiveError unless the store has intact segments with these entries, up to an index."""
     segments = start.segments
-    hours = [hour for hour in segments.list_hours(start.name) if hour >= start.complete_until // HOUR - 1]
-    listed = [segment for hour in hours for segment in segments.list_hour(start.name, hour)]
+    hours = [hour for hour in segments.list_hours(start.name) if hour.number >= start.complete_until // HOUR - 1]
+    listed = [segment for hour in hours for segment in segments.list_hour(hour)]
     listed.sort(key=lambda segment: segment.start, reverse=True)
     longest_by_end = {segment.end: segment for segment in listed}
     position, verified = start.position, start.index

@@ -8,7 +8,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple, Protocol
@@ -165,9 +165,14 @@ class Service:
         if not (self._leader and waiting and self._snapshot_pause.is_over()):
             return
         self._is_backing_up = True
-        with suppress(BusyError):
-            with self._attempt("take a snapshot for a new chain"):
+        has_run = True
+        with self._attempt("take a snapshot for a new chain"):
+            try:
                 self._node.back_up(waiting)
+            except BusyError:
+                has_run = False
+                raise
+        if has_run:
             self._snapshot_pause.start()
         self._is_backing_up = False
 
@@ -279,8 +284,6 @@ class Service:
         """Report the failure of a task, unless it repeats the last one, and continue."""
         try:
             yield
-        except BusyError:
-            raise
         except Exception as error:  # noqa: BLE001 - one task must not end the others
             cause = str(error) if isinstance(error, CustodesError) else f"{type(error).__name__}: {error}"
             message = f"Cannot {task}: {cause}"
