@@ -137,19 +137,22 @@ def _use(found: FetchResult, offer: Offer, goal: Goal, notes: list[str]) -> Fetc
         make_directory(goal.directory)
     base = _get_base(found, offer, goal)
     dest = _locate(base, goal, "replayed")
+    keeps_dest = False
     try:
         result = _replay(base, offer, dest, goal, notes)
         if result.moment < found.moment:
-            _remove(dest)
+            notes.append(f"The snapshot {found.title} is newer than the end of that replay, and is used instead.")
             return found
         if not goal.directory and result.path != found.path:
             rename(result.path, found.path.name)
             rename(manifest_path(result.path), manifest_path(found.path).name)
             result.path = found.path
+        keeps_dest = bool(goal.directory)
         return result
     finally:
-        if not goal.directory:
+        if not keeps_dest:
             _remove(dest)
+        if not goal.directory:
             _remove(_locate(found, goal, "base"))
 
 
@@ -160,8 +163,9 @@ def _locate(found: FetchResult, goal: Goal, role: str) -> Path:
 
 
 def _remove(path: Path) -> None:
-    remove_file(manifest_path(path))
-    remove_file(path)
+    with suppress(OSError):
+        remove_file(manifest_path(path))
+        remove_file(path)
 
 
 def _get_base(found: FetchResult, offer: Offer, goal: Goal) -> FetchResult:

@@ -68,7 +68,8 @@ class StoreAccess:
         given = drop_backup_options(given)
         known = next((store for store in in_kit if _is_same_bucket(given, store)), None)
         if known is None:
-            return given
+            # It may be a copy of the kit's store, such as a directory of the nodes. The key never leaves this host.
+            return next(({"log_key": store["log_key"], **given} for store in in_kit if store.get("log_key")), given)
         if has_credentials(given) or given.get("profile"):
             self._replacements[_identify_key(known)] = _get_key(given)
             known = _with_key(known, {})

@@ -28,6 +28,7 @@ from .scan import Scan
 from .spool import Change, is_confirmed
 
 LOST, MAYBE, OUTCOME_UNKNOWN = "lost", "maybe in the snapshot", "outcome unknown"
+_REPLAY_MARGIN_SECONDS = 2
 MAX_GROUPS = 200
 """Paths per kind in the record. The file of changes has all of them."""
 MAX_DETAILS = 10
@@ -105,12 +106,13 @@ class Timeline:
             if (is_confirmed(change.witnesses) or not has_choice) and self.is_own(change.event)
             if change.event.is_response and abs((change.requested_at or 0) - start) <= overlap
         )
-        self.backups = list(islice(backups, 100))
+        self.backups = [] if self._window.follows_replay else list(islice(backups, 100))
+        margin = min(overlap, _REPLAY_MARGIN_SECONDS) if self._window.follows_replay else overlap
         # If the clocks agree, the snapshots that were taken some minutes earlier or later are not the restored one.
         self.backups = [one for one in self.backups if abs((one.requested_at or 0) - start) < 5] or self.backups
         # The backup's own entries have the nodes' clock. The time in the manifest is from another host.
-        self.before = min((one.requested_at or 0 for one in self.backups), default=start - overlap)
-        self.after = max((one.event.time for one in self.backups), default=start + overlap)
+        self.before = min((one.requested_at or 0 for one in self.backups), default=start - margin)
+        self.after = max((one.event.time for one in self.backups), default=start + margin)
         self.routine = Routine(scan, self.backups)
 
     def is_own(self, event: Event) -> bool:

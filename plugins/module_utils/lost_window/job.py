@@ -96,7 +96,8 @@ def _build_window(options: Mapping[str, Any], recovery: Mapping[str, Any]) -> Wi
             "days after the start, and the overlap up to one day. Nothing was changed. Set the start and the end of "
             "the window."
         )
-    return Window(start, end, options["overlap"])
+    follows_replay = not options["start"] and "replay" in recovery["snapshot"]
+    return Window(start, end, options["overlap"], follows_replay)
 
 
 def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:

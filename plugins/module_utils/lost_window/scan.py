@@ -53,6 +53,8 @@ class Window(NamedTuple):
     start: float
     end: float
     overlap: float
+    follows_replay: bool = False
+    """Whether the start is the end of a replayed log, which has the nodes' clock and no backup request."""
 
     @property
     def minutes(self) -> range:

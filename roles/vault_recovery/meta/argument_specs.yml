@@ -12,7 +12,7 @@ argument_specs:
     options:
       vault_recovery_snapshot:
         description: >-
-          Snapshot in the store: V(latest), V(previous), a name, or an ISO 8601 time, which selects the newest snapshot up to that time. It
+          Snapshot in the store: V(latest), V(previous), a name, or an ISO 8601 time, which selects the newest stored state up to then. It
           can also be a file or a directory on the controller, or a URL, which uses the store's credentials. A value with a slash is a path,
           unless it is in a date folder of the store, such as V(2026-12-01/node.snap).
         type: str

@@ -75,3 +75,9 @@ def test_the_plan_does_not_call_a_snapshot_of_unknown_age_too_old(sites):
     sites.run("fence", lost=A, store={"type": "filesystem", "path": "/backups"})
     assert "The age of the staged snapshot is unknown" in sites.output
     assert "older than the RPO objective" not in sites.output
+
+
+def test_a_recent_staged_snapshot_asks_for_the_log_but_does_not_need_it(sites):
+    staged, chosen = choose(sites, store={**INVALID[0], "log_key": "5c" * 32}, rpo=1e12)
+    assert chosen == staged
+    assert "although vault_store may have a newer one" in sites.output

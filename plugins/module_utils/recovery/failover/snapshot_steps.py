@@ -62,9 +62,12 @@ def _list_better_stores(context: Context) -> list[dict[str, Any]]:
     settings = context.settings
     if not isinstance(get_plan(context).case, RestoreStaged) or not settings.store:
         return []
+    return [] if _is_staged_recent(context) and not _has_log(settings) else settings.stores
+
+
+def _is_staged_recent(context: Context) -> bool:
     age = get_staged_age(context)
-    is_recent = age is not None and age <= settings.rpo
-    return [] if is_recent and not _has_log(settings) else settings.stores
+    return age is not None and age <= context.settings.rpo
 
 
 def _has_log(settings: Settings) -> bool:
@@ -72,9 +75,10 @@ def _has_log(settings: Settings) -> bool:
 
 
 def _is_store_optional(context: Context) -> bool:
-    """Return whether the staged snapshot will do, because nobody has chosen a store or a snapshot for this run."""
+    """Return whether the staged snapshot will do, because it is recent, or nobody has chosen a store for this run."""
     settings = context.settings
-    return settings.has_default_store and settings.snapshot == "latest" and bool(_get_staged(context))
+    may_skip = settings.has_default_store or _is_staged_recent(context)
+    return may_skip and settings.snapshot == "latest" and bool(_get_staged(context))
 
 
 def _get_age_identity(settings: Settings) -> str:
