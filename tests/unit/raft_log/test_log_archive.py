@@ -85,7 +85,7 @@ def chain(archive):
 
 @pytest.mark.parametrize("seed", range(20))
 def test_two_writers_of_one_history_hide_nothing(archive, chain, seed):
-    rng, writers, bases = random.Random(seed), [chain, archive.read_head()], [0]
+    rng, writers, bases = random.Random(seed), [chain, archive.read_head()], [0]  # noqa: S311
     for _step in range(12):
         writer = rng.choice(writers)
         ship(writer, writer.index + rng.randrange(6))
@@ -103,7 +103,7 @@ def test_two_writers_of_one_history_hide_nothing(archive, chain, seed):
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("flaw", ["flipped", "truncated", "missing", "moved", "repeated"])
 def test_entries_end_before_the_first_flaw(archive, chain, tmp_path, flaw, seed):
-    rng = random.Random(seed)
+    rng = random.Random(seed)  # noqa: S311
     ends = sorted(rng.sample(range(1, 30), 6))
     ship(chain, *ends)
     before, after, last = ends[rng.randrange(3) :][:3]
