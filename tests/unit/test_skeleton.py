@@ -265,6 +265,7 @@ def test_execution_environment_provides_all_plugin_imports() -> None:
         "urllib3",
         "jinja2",
         "markupsafe",
+        "msgpack",  # Only the agent on a node imports it.
         "packaging",
         "yaml",
     }
