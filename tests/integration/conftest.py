@@ -41,6 +41,7 @@ SLOWEST_TEST_FILES = (
     # These are the slowest without it.
     "test_protect.py",
     "test_quorum.py",
+    "test_raft_log_disasters.py",
     "test_lost_window.py",
     "test_escrow.py",
     "test_snapshot_backup.py",
