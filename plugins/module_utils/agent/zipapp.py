@@ -145,10 +145,17 @@ def build_for_pod(interpreter: str) -> bytes:
     """
     sources = {
         path: _shorten_indentation(_shorten_docstrings(code))
-        for path, code in _package_sources(read_package_file, pod).items()
+        for path, code in _package_sources(_read_for_pod, pod).items()
     }
     files = {"__main__.py": _POD_MAIN.encode(), f"{PACKAGE}.zip": _pack(sources)}
     return _pack(files, _make_shebang(interpreter), zipfile.ZIP_DEFLATED)
+
+
+def _read_for_pod(path: str) -> bytes:
+    """A pod archives no Raft log, and has no room for that code."""
+    if path.startswith(("raft_log/", "backup/roll_forward.py")):
+        raise FileNotFoundError(path)
+    return read_package_file(path)
 
 
 def build_library(read: FileReader, entry: ModuleType) -> bytes:

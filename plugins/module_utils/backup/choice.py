@@ -16,7 +16,6 @@ from ..stores.base import Store
 from .catalog import Copy
 from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals
 from .fetch import FetchResult, fetch
-from .roll_forward import Goal, roll_forward
 from .tampering import Fetch, fetch_despite_tampering
 
 CANDIDATES = 3
@@ -39,10 +38,27 @@ def fetch_state(
     found = require_one_cluster(
         fetch(stores, name, dest, candidates, datetime.now(timezone.utc), check, seal_type), candidates
     )
-    found = roll_forward(found, stores, Goal(name, directory=None if found.path == dest else dest, check=check))
+    found = add_log(found, stores, name, None if found.path == dest else dest, check)
     if found.replay and found.replay["sha256"] == before:
         found.changed = False
     return found
+
+
+def add_log(
+    found: FetchResult, stores: Sequence[Store], name: str, directory: Path | None = None, check: bool = False
+) -> FetchResult:
+    """Return the result of `roll_forward`, or only the snapshot in the agent for pods."""
+    try:
+        from .roll_forward import Goal, roll_forward  # noqa: PLC0415 - that agent lacks this file
+    except ImportError:
+        return found
+    return roll_forward(found, stores, Goal(name, directory, check))
+
+
+def describe_replays(*snapshots: FetchResult) -> list[str]:
+    """Return the lines about the logs in a comparison of snapshots."""
+    lines = [f"Compared {one.title}." for one in snapshots if one.replay]
+    return lines + [note for one in snapshots for note in one.log_notes]
 
 
 def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:

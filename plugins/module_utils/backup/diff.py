@@ -26,8 +26,8 @@ from ..base.text import escape_line
 from ..formats.protobuf import read_next, read_varint
 from ..snapshot.manifest import known_dependencies
 from ..stores.base import Store
+from .choice import add_log, describe_replays
 from .fetch import fetch
-from .roll_forward import Goal, describe_replays, roll_forward
 
 MAX_DIFFERENCES = 10_000
 """Further differences are only counted."""
@@ -124,7 +124,7 @@ def compare(sources: Sequence[tuple[Sequence[Store], str]], directory: Path) -> 
     """
     now = datetime.now(timezone.utc)
     old, new = (
-        roll_forward(fetch(stores, name, directory / f"{number}.snap", 1, now), stores, Goal(name))
+        add_log(fetch(stores, name, directory / f"{number}.snap", 1, now), stores, name)
         for number, (stores, name) in enumerate(sources)
     )
     mounts = {

@@ -12,7 +12,6 @@ from typing import Any
 
 from ..base.errors import FileError
 from ..base.text import escape_line
-from ..raft_log.listing import LogListing, parse_span
 from ..snapshot.names import UNKNOWN_TIME, format_taken_at
 from ..stores.base import Store
 from .catalog import (
@@ -24,7 +23,7 @@ from .catalog import (
     iter_valid_copies,
     sort_newest_first,
 )
-from .inventory import take_inventory
+from .inventory import Inventory, take_inventory
 from .restore_tests import read_restore_test
 
 
@@ -39,7 +38,6 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
         FileError: no store can be read.
         ConfigError: `events` is invalid.
     """
-    log = LogListing(parse_span(events) if events else None)
     inventory = take_inventory(stores, limit=max(limit, MAX_COMPARED))
     copies, unreachable = inventory.copies, inventory.unreachable
     # Newer snapshots of other tools may take up to half of a full list.
@@ -60,22 +58,17 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
                 raise
     newest = newest or [copy for copy in inventory.foreign if copy.entry.taken_at != UNKNOWN_TIME]
     latest = next(map(_describe, sort_newest_first(newest, now, verified_only=False)), None)
-    for store in (store for store in stores if store.label in inventory.with_log):
-        try:
-            with isolate_store(store):
-                log.add(store, {copy.entry.name for copy in inventory.own if copy.store is store})
-        except FileError as error:
-            log.lines.append(f"The archived log was not listed completely. {error}")
+    periods, changes, log_lines = _list_logs(stores, inventory, events)
     return {
-        "periods": log.periods,
-        "events": log.events,
+        "periods": periods,
+        "events": changes,
         "latest": latest,
         "snapshots": sorted(
             descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
         ),
         "table": [
             *_format_table(descriptions, len(copies), now),
-            *log.format(),
+            *log_lines,
             *(f"The store {label} was not listed completely. {escape_line(text)}" for label, text in problems.items()),
             *describe_missing(stores),
             *inventory.notes,
@@ -164,3 +157,21 @@ def _describe(copy: Copy) -> dict[str, Any]:
         "manifest": manifest,
         "restore_test": read_restore_test(copy.store, copy.entry, manifest),
     }
+
+
+def _list_logs(
+    stores: Sequence[Store], inventory: Inventory, events: str | None
+) -> tuple[list[Any], list[Any], list[str]]:
+    """Return the periods, the events, and the lines for the table."""
+    try:
+        from ..raft_log.listing import LogListing, parse_span  # noqa: PLC0415 - the agent for pods lacks this package
+    except ImportError:
+        return [], [], [f"This agent cannot list the archived log in {label}." for label in inventory.with_log]
+    log = LogListing(parse_span(events) if events else None)
+    for store in (store for store in stores if store.label in inventory.with_log):
+        try:
+            with isolate_store(store):
+                log.add(store, {copy.entry.name for copy in inventory.own if copy.store is store})
+        except FileError as error:
+            log.lines.append(f"The archived log was not listed completely. {error}")
+    return log.periods, log.events, [*log.format()]

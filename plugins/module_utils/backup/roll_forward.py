@@ -74,12 +74,6 @@ def roll_forward(found: FetchResult, stores: Sequence[Store], goal: Goal) -> Fet
     return result
 
 
-def describe_replays(*snapshots: FetchResult) -> list[str]:
-    """Return the lines about the logs in a comparison of snapshots."""
-    lines = [f"Compared {one.title}." for one in snapshots if one.replay]
-    return lines + [note for one in snapshots for note in one.log_notes]
-
-
 @contextmanager
 def _note_failure(attempt: str, warn: Callable[[str], None]) -> Iterator[None]:
     try:

@@ -23,9 +23,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from ..backup.choice import describe_replays
 from ..backup.fetch import FetchResult
 from ..backup.lineage import Relation, identify, identify_cluster, relate
-from ..backup.roll_forward import describe_replays
 from ..base.errors import CustodesError, SecretsError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.text import escape_line

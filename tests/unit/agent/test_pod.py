@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from lab import archives
 
 pytestmark = pytest.mark.slow
 
@@ -38,3 +39,12 @@ def test_runs_the_snapshot_command_and_leaves_no_file(content: bytes, tmp_path: 
     assert result.returncode == 2
     assert result.stderr.startswith(f"custodes snapshot: {config}: Unknown configuration option 'unknown'.")
     assert set(tmp_path.iterdir()) == {agent, config}
+
+
+@pytest.mark.parametrize("action", ["list", "fetch"])
+def test_uses_snapshots_without_the_code_of_the_archive(content, tmp_path, action):
+    (agent := tmp_path / "custodes").write_bytes(content)
+    (store := tmp_path / "store").mkdir()
+    (store / "raft.snap").write_bytes(archives.archive())
+    command = [sys.executable, "-I", str(agent), "snapshot", action, "--store", str(store)]
+    assert "raft.snap" in subprocess.check_output(command, cwd=tmp_path, text=True)

@@ -31,7 +31,7 @@ TIME = datetime(2026, 12, 29, 18, 9, tzinfo=timezone.utc)
     ],
 )
 def test_every_option_takes_a_printed_time(text):
-    assert fetch._parse_cutoff(text) == retention._read_time(text) == TIME
+    assert fetch.parse_cutoff(text) == retention._read_time(text) == TIME
     assert job._parse_option("start", text) == Selection(["kv/a"], text)._since == TIME.timestamp()
 
 

@@ -69,7 +69,7 @@ def make_record(
 
 def test_record_has_all_fields() -> None:
     result = make_record()
-    assert result["snapshot"] == {name: DATA["snapshot"][name] for name in RecordedSnapshot.__annotations__}
+    assert result["snapshot"] == {name: DATA["snapshot"][name] for name in RecordedSnapshot.__required_keys__}
     assert result["rejected_snapshots"] == [{"path": "/backups/newer.snap", "problem": "it is cut | short"}]
     assert result["operator"] == f"{getpass.getuser()}@{platform.node()}"
     assert result["finished_at"] == "2026-11-24T03:01:00.000+00:00"

@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import preflight_steps as prepare
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import snapshot_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import verify_steps as verify
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.plan import INITIALIZE, REPLACE
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import (
@@ -39,11 +40,11 @@ def found(address=None):
     nothing = {"unreachable": [], "warnings": [], "alternatives": [], "manifest": None, "tampering": ""}
     copy = Mock(listing=[], store=Mock(read_manifest=lambda _name: None))
     chosen = {**CHOSEN, "name": "a.snap", "taken_at": None, "manifest": {"node": address}}
-    return Mock(**nothing, copy=copy, to_dict=lambda: chosen)
+    return Mock(**nothing, replay=None, log_notes=[], copy=copy, to_dict=lambda: chosen)
 
 
 def choose(context, monkeypatch, address):
-    monkeypatch.setattr(prepare, "find", lambda *_arguments: found(address))
+    monkeypatch.setattr(snapshot_choice, "find", lambda *_arguments: found(address))
     monkeypatch.setattr(context, "observe", dict)
     prepare.choose(context)
     return context.journal.get(RestoreRun).origin_urls
@@ -94,7 +95,7 @@ def test_a_failed_restore_test_is_a_warning(start, monkeypatch):
 
 
 def test_downloads_are_separate_from_records_and_safety_snapshots(start, tmp_path, monkeypatch):
-    monkeypatch.setattr(prepare, "fetch", fetch := Mock(return_value=found()))
+    monkeypatch.setattr(snapshot_choice, "fetch", fetch := Mock(return_value=found()))
     prepare.choose(start(snapshot="latest", store={"type": "filesystem", "path": str(tmp_path)}))
     assert fetch.call_args.args[2].parent == tmp_path
 
