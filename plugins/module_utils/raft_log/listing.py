@@ -69,7 +69,7 @@ class LogListing:
         if self.events:
             lines.append(f"{'TIME':22}{'LAST SECOND BEFORE':22}EVENT")
             lines += [f"{one['time']}  {one['recover_to']}  {one['description']}" for one in self.events]
-            lines.append("For the state before an event, set vault_recovery_snapshot to the last second before it.")
+            lines.append("Set vault_recovery_snapshot to the last second before the mistake.")
         elif self.span:
             lines.append("No events were found in the log that could be read for that time.")
         return [escape_line(line) for line in lines]
