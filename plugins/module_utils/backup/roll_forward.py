@@ -18,7 +18,6 @@ from ..base.paths import discard_tree, make_directory, make_temporary_directory,
 from ..base.text import escape_line
 from ..base.times import format_exact_time
 from ..raft_log.entries import Entry
-from ..raft_log.replay import Stop, replay
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.chosen import Replay
 from ..snapshot.manifest import Manifest, known_dependencies, manifest_path, read_manifest, verify
@@ -181,6 +180,8 @@ def _get_base(found: FetchResult, offer: Offer, goal: Goal) -> FetchResult:
 
 
 def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, notes: list[str]) -> FetchResult:
+    from ..raft_log.replay import Stop, replay  # noqa: PLC0415 - a Python without sqlite3 must still recover
+
     info = base.info
     if info is None or info.sha256 != offer.sha256:
         raise SnapshotError(f"{base.title} is not the snapshot that the log continues.")

@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     ContentError,
     RecoveryError,
     StoreError,
+    VaultApiError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
@@ -24,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window i
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.changes import Timeline
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import replay
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.archive import open_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.chain import Member
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
@@ -32,7 +34,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     RunResult,
     build_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import snapshot_choice
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import (
+    data_steps,
+    escrow_steps,
+    snapshot_choice,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
     Origin,
     build_manifest,
@@ -163,10 +169,10 @@ def test_an_untrusted_log_is_not_replayed(cluster):
     assert (cluster.has(found, 100), "it differs" in found.log_notes[0]) == (True, True)
 
 
-@pytest.mark.parametrize("step", ["list_offers", "replay", "write_json"])
+@pytest.mark.parametrize("step", [(roll_forward, "list_offers"), (replay, "replay"), (roll_forward, "write_json")])
 @pytest.mark.parametrize("error", [OSError(errno.ENOSPC, "cause"), StoreError("cause"), KeyError("cause")], ids=repr)
 def test_no_failure_loses_the_snapshot_or_fills_the_disk(cluster, step, error):
-    with mock.patch.object(roll_forward, step, side_effect=error):
+    with mock.patch.object(*step, side_effect=error):
         found = cluster.fetch()
     assert (cluster.has(found, 100), found.replay, "cause" in found.log_notes[0]) == (True, None, True)
     assert len(list(found.path.parent.iterdir())) == 2
@@ -263,3 +269,23 @@ def test_a_bad_replay_fails_the_restore_test_but_not_its_snapshot(cluster, tmp_p
         report = restore_test.run(settings, {})
     assert [call.args[1].info.index for call in restore.call_args_list] == [103, 100]
     assert (report["result"], cluster.fetch().restore_test["result"]) == ("failed", "passed")
+
+
+@pytest.mark.parametrize("seal_type", ["static", "awskms"])
+def test_nothing_is_forced_if_the_seal_refuses_the_base(cluster, seal_type):
+    found = cluster.fetch()
+    context = mock.Mock(state={"chosen": found.to_dict()}, run=mock.Mock(is_shamir=False, seal_type=seal_type))
+    check, upload = mock.Mock(side_effect=VaultApiError("refused", 500, ["hash check failed"])), mock.Mock()
+    with mock.patch.multiple(data_steps, check_seal=check, upload=upload), pytest.raises(VaultApiError):
+        data_steps._upload(context, mock.Mock(), [], None)
+    assert (check.call_args.args[1:3], upload.restore.called) == ((found.base.path, found.base.info.sha256), False)
+
+
+def test_an_escrow_opens_the_base_if_the_log_has_another_root_key(cluster):
+    keyring = cluster.data["core/keyring"]
+    cluster.ship(cluster.put("core/keyring"))
+    found = cluster.fetch()
+    candidate = SimpleNamespace(escrow=found.base, taken_at=found.base.moment)
+    usable = escrow_steps._Usable(candidate, lambda keys: keys.entries[b"core/keyring"].endswith(keyring))
+    context = mock.Mock(settings=make_context(cluster).settings)
+    assert escrow_steps._choose(context, found, [usable]) == (found.base, usable)
