@@ -15,6 +15,7 @@ from typing import NamedTuple
 from ..base.errors import CustodesError
 from ..base.untrusted import DataError, load_json
 from ..formats.protobuf import Message, iter_fields
+from ..snapshot.counts import MAX_KEY
 
 COMMAND = 0
 """The only kind of entry that changes the storage."""
@@ -121,4 +122,11 @@ def _parse_operation(message: int | bytes) -> Operation:
         raise DataError("an operation has an unknown format")
     if kind not in _OPERATIONS:
         raise DataError(f"it has the unknown operation {kind}")
+    if kind == PUT and not _is_valid_key(key):
+        raise DataError("it writes an invalid key")
     return Operation(kind, key, value)
+
+
+def _is_valid_key(key: bytes) -> bool:
+    is_text = key.decode(errors="ignore").encode() == key
+    return is_text and 0 < len(key) <= MAX_KEY

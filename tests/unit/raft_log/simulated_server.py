@@ -17,7 +17,9 @@ def field(number, data):
 
 
 def encode(*operations):
-    return b"".join(field(1, b"\x08" + uvarint(kind) + field(3, key.encode()) + field(4, value)) for kind, key, value in operations)
+    return b"".join(
+        field(1, b"\x08" + uvarint(kind) + field(3, key.encode()) + field(4, value)) for kind, key, value in operations
+    )
 
 
 def delete(key):

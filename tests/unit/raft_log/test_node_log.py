@@ -10,7 +10,11 @@ import struct
 import msgpack
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.entries import Entry, RaftLogError
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.files import GapError, NodeLog, ReplacedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.files import (
+    GapError,
+    NodeLog,
+    ReplacedError,
+)
 from lab.archives import uvarint
 from unit.formats.bolt_pages import PAGE, branch, leaf, meta
 

@@ -25,7 +25,9 @@ KEYS = ["a", "z" * 200, "logical/é", *(f"logical/{folder}{name}" for folder in 
 
 @pytest.fixture
 def run(tmp_path):
-    return lambda server, percent=None, **base: replay(*server.save(tmp_path / "base", **base), iter(server.entries), tmp_path / "out", percent)
+    return lambda server, percent=None, **base: replay(
+        *server.save(tmp_path / "base", **base), iter(server.entries), tmp_path / "out", percent
+    )
 
 
 def make_history(rng):
@@ -87,6 +89,7 @@ def test_a_plain_value_that_is_written_again_does_not_hide_earlier_entries(run):
         ({"data": encode(delete("a"), (256, "", b""))}, Stop.UNKNOWN_OPERATION),
         ({"data": encode((64, "", b"{}"), delete("a"), (128, "", b""))}, Stop.UNKNOWN_OPERATION),
         ({"data": b"\xff"}, Stop.UNKNOWN_OPERATION),
+        ({"data": encode((2, "?", b"")).replace(b"?", b"\xff")}, Stop.UNKNOWN_OPERATION),
         ({"kind": 9}, Stop.UNKNOWN_OPERATION),
     ],
 )
