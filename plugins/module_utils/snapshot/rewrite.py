@@ -148,7 +148,8 @@ def rewrite(
 
 def _locate_entries(data: bytes) -> tuple[_Spans, int]:
     """Return the complete entries, and their end. For speed, this decodes the usual lengths inline."""
-    spans, start, length = [], 0, len(data)
+    spans: _Spans = []
+    start, length = 0, len(data)
     try:
         while True:
             size, position = data[start], start + 1
