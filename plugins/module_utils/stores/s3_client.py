@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, closing, suppress
 from datetime import datetime
-from functools import partial
+from functools import cache, partial
 from typing import Any
 
 from ..base.command_output import hide_in_output
@@ -112,7 +112,6 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int, *, signs
         from botocore import UNSIGNED  # noqa: PLC0415
         from botocore.config import Config  # noqa: PLC0415 - not needed for directories
         from botocore.exceptions import BotoCoreError  # noqa: PLC0415
-        from botocore.loaders import Loader  # noqa: PLC0415
         from botocore.session import Session  # noqa: PLC0415
     except ImportError as error:
         raise StoreError(
@@ -147,9 +146,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int, *, signs
     ignore_system_proxies()
     try:
         session = Session(profile=options.get("profile"), session_vars=_get_session_variables(options))
-        # A file in AWS_DATA_PATH or ~/.aws/models could replace the rules that select the endpoint.
-        loader = Loader([Loader.BUILTIN_DATA_PATH], include_default_search_paths=False)
-        session.register_component("data_loader", loader)
+        session.register_component("data_loader", _get_loader())
         session.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=timestamp)
         if options.get("proxies"):
             # The providers of credentials create their own clients, such as the one for STS.
@@ -171,6 +168,15 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int, *, signs
     _limit_responses(client, label, timeout)
     client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
     return client
+
+
+@cache
+def _get_loader() -> Any:
+    """Return one loader for all clients, because each loader keeps its own copy of the large service models."""
+    from botocore.loaders import Loader  # noqa: PLC0415
+
+    # A file in AWS_DATA_PATH or ~/.aws/models could replace the rules that select the endpoint.
+    return Loader([Loader.BUILTIN_DATA_PATH], include_default_search_paths=False)
 
 
 def _adapt_tls(client: Any) -> None:
