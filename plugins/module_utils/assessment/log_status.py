@@ -8,18 +8,17 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from dataclasses import replace
-from itertools import islice
 
+from ..backup.fetch import FetchResult
+from ..backup.log_offers import list_offers
 from ..backup.schedule import MIN_RPO
 from ..raft_log.archive import open_archive
 from ..raft_log.chain import Chain
 from ..raft_log.reading import Reading
 from ..raft_log.shipper import IDLE_SECONDS
 from ..stores.base import Store
-from .facts import Log, Snapshot, Unknown
+from .facts import Log, Unknown
 
-MAX_ENTRIES = 200_000
-"""Number of entries to verify, which is about the size of the largest snapshot to verify."""
 MAX_SILENCE = 2 * IDLE_SECONDS
 
 _NO_KEY = Unknown("The log archive cannot be authenticated without its key. Assess in the kit, or with the inventory.")
@@ -28,7 +27,7 @@ _NO_INDEX = Unknown("The cluster reports no Raft index, so it is not known wheth
 
 def observe_log(
     store: Store,
-    snapshot: Snapshot,
+    found: FetchResult,
     applied_index: int,
     clock: Callable[[], float] = time.time,
     sleep: Callable[[float], None] = time.sleep,
@@ -37,26 +36,24 @@ def observe_log(
 
     The first write after an idle time looks like a long lag, so the service gets the time of its objective to store it.
     """
-    sha256 = snapshot.manifest.get("sha256")
-    archive, started = open_archive(store, accept_unauthenticated=True), clock()
-    while sha256 and (head := archive.read_head()):
+    archive, started = open_archive(store), clock()
+    while head := archive.read_head():
         now = clock()
-        reading = archive.read_after(sha256)
         lag = _measure_lag(head, applied_index, started, now)
         is_silent = now - head.complete_until > MAX_SILENCE
-        is_behind = reading is None or (lag or 0) > head.rpo
-        if is_behind and not is_silent and now - started < min(head.rpo, MIN_RPO):
-            sleep(1)
-            continue
-        if reading is None:
+        is_behind = lag is not None and lag > head.rpo
+        if not is_behind or is_silent or now - started >= min(head.rpo, MIN_RPO):
             break
-        if problem := _find_problem(reading, head):
-            lag = max(now - reading.complete_until, 0)
-        log = Log(head.rpo, round(lag or 0), _get_proof_time(head, now), is_silent, problem)
-        if not archive.is_authenticated:
-            return replace(log, doubt=_NO_KEY)
-        return replace(log, doubt=_NO_INDEX) if lag is None else log
-    return None
+        sleep(1)
+    if head is None or not (offers := list_offers(found, [store], None, lambda _warning: None)):
+        return None
+    reading = offers[0].reading
+    if problem := _find_problem(reading, head):
+        lag = max(now - reading.complete_until, 0)
+    log = Log(head.rpo, round(lag or 0), _get_proof_time(head, now), is_silent, problem)
+    if not archive.is_authenticated:
+        return replace(log, doubt=_NO_KEY)
+    return replace(log, doubt=_NO_INDEX) if lag is None else log
 
 
 def _measure_lag(head: Chain, applied_index: int, started: float, now: float) -> float | None:
@@ -77,10 +74,9 @@ def _get_proof_time(head: Chain, now: float) -> float:
 
 
 def _find_problem(reading: Reading, head: Chain) -> str:
-    """Read the entries as a recovery does, and return the reason why they end early, or ""."""
-    count = sum(1 for _entry in islice(reading, MAX_ENTRIES))
+    """Return the reason why a recovery's replay ends early, or ""."""
     if problem := reading.problem or head.distrust:
         return problem
-    if count < MAX_ENTRIES and reading.complete_until < head.complete_until:
+    if reading.complete_until < head.complete_until:
         return "The newest segments do not continue the snapshot that a recovery chooses."
     return ""

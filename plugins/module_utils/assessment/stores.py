@@ -138,14 +138,14 @@ def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, name: str
         return without(snapshot)
     backups = Backups(store.label, shown, snapshot, rejected)
     if not snapshot.is_escrow:
-        log = _read_log(store, snapshot, cluster)
+        log = _read_log(store, found, snapshot, cluster)
         backups = replace(backups, trials=read_trials(store), kit=_read_kit(store), log=log)
     return _Observed(observe_lock(backups, store, options), found)
 
 
-def _read_log(store: Store, snapshot: Snapshot, cluster: Cluster) -> Log | Unknown | None:
+def _read_log(store: Store, found: FetchResult, snapshot: Snapshot, cluster: Cluster) -> Log | Unknown | None:
     try:
-        log = observe_log(store, snapshot, cluster.applied_index)
+        log = observe_log(store, found, cluster.applied_index)
     except FileError as error:
         return _describe_failure(error)
     # Without the private age key, the entries are as unreadable as the snapshot.

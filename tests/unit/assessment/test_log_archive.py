@@ -4,17 +4,20 @@
 """The seconds at risk with a log archive in a directory. The entries and the clock are simulated."""
 
 from dataclasses import replace
+from datetime import datetime, timezone
+from hashlib import sha256
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Log, Unknown
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.log_status import MAX_SILENCE, observe_log
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import preview
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.archive import open_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.chain import Member, Proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.entries import Entry
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from unit.assessment.test_assessment import DAY, ESCROW, ESCROWED, NOW, SNAPSHOT, assess, row, store
+from unit.assessment.test_stores import own
 
-BASE = Member(SNAPSHOT.name, "ab" * 32, 100, NOW - DAY)
 HEALTHY = Log(10, 3, NOW)
 
 
@@ -23,21 +26,24 @@ class Shipped:
 
     def __init__(self, directory, age):
         self.now, self.options = NOW, {"type": "filesystem", "path": str(directory), "log_key": "12" * 32}
-        self.chain = open_archive(open_store(self.options)).begin(BASE, 1, 10)
+        file = own(directory, 9900)
+        base = Member(file.name, sha256(file.read_bytes()).hexdigest(), 100, NOW - 9900)
+        self.chain = open_archive(open_store(self.options)).begin(base, 1, 10)
         self.chain.record_proof(Proof(NOW - 600, 100, "2.7.0"))
         self.ship(NOW - age)
 
     def ship(self, time):
         self.chain.append([Entry(self.chain.index + 1, 1, 0, b"data", b"", time)], time)
 
-    def observe(self, index=101, sha256=BASE.sha256, ships_at=None):
+    def observe(self, index=101, ships_at=None):
         def sleep(seconds):
             self.now += seconds
             if self.now == ships_at:
                 self.ship(self.now - 1)
 
-        snapshot = replace(SNAPSHOT, manifest={"sha256": sha256})
-        return observe_log(open_store(self.options), snapshot, index, lambda: self.now, sleep)
+        opened = open_store(self.options)
+        found = preview([opened], candidates=3, now=datetime.fromtimestamp(NOW, timezone.utc), max_bytes=2**20)
+        return observe_log(opened, found, index, lambda: self.now, sleep)
 
 
 def judge(log, rpo=None):
@@ -56,11 +62,16 @@ def judge(log, rpo=None):
         pytest.param(50, {"index": 102}, ("fails", 60, "log_lagging"), id="lagging"),
         pytest.param(MAX_SILENCE + 1, {}, ("survives", 0, "log_lagging"), id="idle with a dead service"),
         pytest.param(50, {"index": 0}, ("unknown", None), id="no index"),
-        pytest.param(5000, {"sha256": "cd" * 32}, ("survives", 600), id="turned off"),
     ],
 )
 def test_the_archive_is_compared_with_the_cluster(tmp_path, age, cluster, expected):
     assert judge(Shipped(tmp_path, age).observe(**cluster)) == expected
+
+
+def test_an_archive_that_was_turned_off_is_no_finding(tmp_path):
+    shipped = Shipped(tmp_path, 5000)
+    own(tmp_path, 600)
+    assert judge(shipped.observe()) == ("survives", 600)
 
 
 def test_a_damaged_segment_counts_although_the_newest_one_is_recent(tmp_path):
