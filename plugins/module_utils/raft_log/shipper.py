@@ -105,7 +105,7 @@ class Shipper:
         except UnknownOperationError as error:
             self.end_trust(str(error))
         self._write_notes(chain, leadership, snapshot)
-        if self.chain and chain.term != term:
+        if self.chain is chain and chain.term != term:
             # Another node may have led in between, and may have ended the trust or begun a chain.
             self._resume(leadership)
 
