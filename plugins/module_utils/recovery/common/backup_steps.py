@@ -52,7 +52,7 @@ def _judge_copy(context: Context) -> Backups:
     if working := ", ".join(_list_working(context)):
         detail = (
             f"This is a copy, but the agents on {working} are active. Unless they have a store of their own, run "
-            "'systemctl disable --now custodes-snapshot.timer' there."
+            "'systemctl disable --now custodes-snapshot.timer' there, and likewise for any custodes-raft-log.service."
         )
         return Backups(running=None, detail=detail)
     detail = (
