@@ -11,20 +11,23 @@ import os
 import shlex
 import shutil
 import sys
-from pathlib import Path
+from itertools import product
+from types import SimpleNamespace
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible.parsing.vault import VaultLib, VaultSecret
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.charts import duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import own_objects
 from lab import Lab, LabError
 from lab.binaries import server
 from lab.cache import cache_directory
 from lab.debian import install_programs
 from lab.operator_shell import create_home
-from lab.pki import write_private
 from lab.playbook import ROOT
 from lab.progress import Progress, table
+from lab.raft_log import Agents
 from lab.seed import seed
 from lab.vault import VaultCluster
 
@@ -33,6 +36,8 @@ PASSWORD = "password of the demo's kit"
 OUTPUT = ROOT / "build" / "demo"
 PAGE, ASSESSMENT_PAGE = OUTPUT / "recovery.html", OUTPUT / "vault-assessment.html"
 PARTS = 6
+RPO = 10
+LATE_SECRET = "secret/app/after-the-snapshot"
 
 
 class Operator:
@@ -75,43 +80,31 @@ class Operator:
     def protect(self, *, proves: bool) -> list[dict[str, Any]]:
         """Run protect_vault, and return the rows of its assessment. It `proves` a snapshot if it gets key shares."""
         answers = self._answers if proves else {**self._answers, "key shares": ""}
-        return self._play("-i inventory custodes.security_dr.protect_vault", answers)
+        return self._play(f"-i inventory custodes.security_dr.protect_vault -e vault_rpo={RPO}s", answers)
 
-    def run_agent(self) -> None:
-        """Take one snapshot with the real agent, and with the login that protect_vault has created for it."""
+    def create_agents(self) -> Agents:
+        """Return the real agents, with the login and the key of the log archive that protect_vault has created."""
         admin, role = self._cluster.client(), own_objects.get_role_path(own_objects.SNAPSHOT)
-        credentials = self._home / "credentials"
-        credentials.mkdir(mode=0o700)
-        write_private(credentials / "vault", admin.write(f"{role}/secret-id")["data"]["secret_id"].encode())
-        write_private(credentials / "s3", self._lab.moto.secret_key.encode())
-        config = {
-            "vault": {
-                "url": self._cluster.leader().address,
-                "ca_cert": str(self._cluster.ca_file),
-                "auth_method": "approle",
-                "mount_point": own_objects.AUTH_MOUNT,
-                "role_id": admin.read(f"{role}/role-id")["data"]["role_id"],
-                "secret_id_credential": "vault",
-            },
-            "destinations": [
-                {
-                    "type": "s3",
-                    "bucket": BUCKET,
-                    "prefix": "prod",
-                    "endpoint_url": self._lab.moto.endpoint,
-                    "server_side_encryption": "AES256",
-                    "access_key": self._lab.moto.access_key,
-                    "secret_key_credential": "s3",
-                }
-            ],
-            "state_directory": str(self._home / "state"),
-            "metrics_file": None,
-            "recovery_role": own_objects.get_role_path(own_objects.RECOVERY),
+        login = {
+            "auth_method": "approle",
+            "mount_point": own_objects.AUTH_MOUNT,
+            "role_id": admin.read(f"{role}/role-id")["data"]["role_id"],
+            "secret_id": admin.write(f"{role}/secret-id")["data"]["secret_id"],
         }
-        write_private(self._home / "snapshot.json", json.dumps(config).encode())
-        zipapp.write(self._home / "custodes", zipapp.build(sys.executable, compiled=False))
-        host = create_home(self._lab.directory / "host", has_collection=False)
-        self._progress.type("./custodes snapshot --once --config snapshot.json", self._home, host, {})
+        vault = VaultLib([("default", VaultSecret(PASSWORD.encode()))])
+        kit = read_kit(self._home / "vault-kit", SimpleNamespace(decrypt=lambda text: vault.decrypt(text).decode()))
+        [of_kit] = parse_stores(kit["variables"]["vault_recovery_store"], "the kit's store")
+        store = {
+            "type": "s3",
+            "bucket": BUCKET,
+            "prefix": "prod",
+            "endpoint_url": self._lab.moto.endpoint,
+            "server_side_encryption": "AES256",
+            "access_key": self._lab.moto.access_key,
+            "secret_key": self._lab.moto.secret_key,
+            "log_key": of_kit["log_key"],
+        }
+        return Agents(self._cluster, login, store, RPO, recovery_role=own_objects.get_role_path(own_objects.RECOVERY))
 
     def recover(self) -> dict[str, Any]:
         """Recover from a moved kit, with an empty home directory, and return the record."""
@@ -149,8 +142,9 @@ def summary(record: dict[str, Any], proof: str) -> list[str]:
     snapshot = record["snapshot"]
     rows = [
         ("Readable again after", format_with_objective(record, "rto")),
-        ("Age of the snapshot", format_with_objective(record, "rpo")),
-        ("Snapshot", f"{snapshot['store']}/{Path(snapshot['path']).name}, verified"),
+        ("Age of the data", format_with_objective(record, "rpo")),
+        ("Snapshot", f"{snapshot['store']}/{snapshot['manifest']['name']}, verified"),
+        ("Log replayed until", snapshot["replay"]["recovered_to"]),
         ("Tolerates the loss of a node", {True: "yes", False: "not yet", None: "not known"}[record["redundant"]]),
         ("With a token of the lost cluster", proof),
     ]
@@ -179,21 +173,27 @@ def demo(lab: Lab, progress: Progress) -> None:
     show(progress, operator.assess(), "fails")
     progress.part("Protect it")
     operator.protect(proves=False)
-    progress.note("On real hosts, that one command also installs a systemd timer, takes a snapshot and proves it.")
-    progress.note("The demo has no systemd. It runs the timer's command once, and protect_vault again for the proof.")
-    operator.run_agent()
-    show(progress, operator.protect(proves=True), "survives")
-    progress.part("Lose the cluster")
+    progress.note("On real hosts, that one command also installs the agent, takes a snapshot and proves it.")
+    progress.note("The demo has no systemd. It starts the agents itself, and runs protect_vault again for the proof.")
+    with operator.create_agents() as agents:
+        with progress.task("Start `custodes raft-log` beside each node, and prove the log archive"):
+            agents.wait_archived()
+            agents.leader.run("raft-log", "--prove")
+        show(progress, operator.protect(proves=True), "survives")
+        progress.part("Lose the cluster")
+        with progress.task(f"Write {LATE_SECRET}, and wait until the log is archived"):
+            cluster.client().secrets.kv.v2.create_or_update_secret(LATE_SECRET.removeprefix("secret/"), seeded.value)
+            agents.wait_archived()
     with progress.task("Kill all three nodes, delete their data, start new, empty nodes"):
         cluster.wipe_and_start()
     progress.part("Recover it in the kit's directory, with the kit's password and the key shares")
     record = operator.recover()
-    for node in cluster.nodes:
-        response = node.request("GET", seeded.canary.replace("secret/", "secret/data/"), token=root_token)
+    for node, secret in product(cluster.nodes, (seeded.canary, LATE_SECRET)):
+        response = node.request("GET", secret.replace("secret/", "secret/data/"), token=root_token)
         if not response.ok or response.json()["data"]["data"] != seeded.value:
-            raise LabError(f"{node.address} answered {response.status_code} to {seeded.canary}: {response.text[:300]}")
+            raise LabError(f"{node.address} answered {response.status_code} to {secret}: {response.text[:300]}")
     progress.part("Result")
-    for line in summary(record, f"{seeded.canary} has its old value on each of {len(cluster.nodes)} nodes"):
+    for line in summary(record, f"{LATE_SECRET} is back on each of {len(cluster.nodes)} nodes"):
         progress.line(line)
     progress.line(f"\n  Open these pages in a browser: {ASSESSMENT_PAGE.relative_to(ROOT)}, {PAGE.relative_to(ROOT)}")
     # A graceful stop takes seconds, and the data is deleted anyway.
