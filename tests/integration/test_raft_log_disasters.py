@@ -62,13 +62,17 @@ def test_a_recovery_to_an_earlier_second_begins_a_history_of_its_own(lab, origin
         agents.wait_archived()
         kept = write(origin)
         second = wait_for_next_second()
-        # The abandoned history has the higher Raft index.
+        # The abandoned history has the higher Raft index, and a snapshot of its own.
         undone = write(origin, 100)
+        agents.leader.run("snapshot", "--once")
         agents.wait_archived()
         # The service keeps running, as on a host whose server is restored.
         recover(origin, store, second)
         assert list_lost(origin, kept) == []
         assert list_lost(origin, undone) == undone.writes
+        # Only a real host gets the recovery's note in /etc, which explains the lower index to the backup.
+        wait_for("the backup notices the restore", lambda: "flagged" in agents.leader.log_tail())
+        agents.leader.run("snapshot", "--once", "--accept-flagged")
         agents.wait_archived()
         snapshots = list_snapshots(lab, store)
         later = write(origin)
