@@ -59,7 +59,7 @@ def add_key(site: Site, kit: Mapping[str, Any], stores: Sequence[Options]) -> li
     """Return the stores with their key. With a longer objective, a store keeps its key, so its log stays usable."""
     installed = [agents.resolve(host, store) for host in site.agents for store in agents.list_installed(host)]
     known = [store for store in (*stores, *installed, *_list_in_kit(kit)) if store.get(LOG_KEY)]
-    default = {}
+    default: Options = {}
     if site.objective.log:
         default = known[0] if known else {LOG_KEY: secrets.token_hex(32)}
     return [_copy_key(storage.find_same(store, known) or default, store) for store in stores]
