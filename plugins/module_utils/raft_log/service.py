@@ -248,7 +248,7 @@ class Service:
         return self._prove_on_request() if had_distrust else outcome
 
     def _run_proof(self, leader: Leader, seconds: float) -> Outcome:
-        task, outcome = "prove the archive", None
+        task = "prove the archive"
         with self._attempt(task):
             try:
                 outcome = self._prover.prove(self._list_working(), leader.version, seconds)
@@ -257,7 +257,7 @@ class Service:
                     shipper.end_trust(str(error))
                 raise
             self._report(f"Proof over {outcome.entries} entries: {outcome.result}. {outcome.problem}".strip())
-        return outcome or Outcome("failed", self._errors[task])
+        return Outcome("failed", self._errors[task]) if task in self._errors else outcome
 
     def _keep_shipping(self, shipper: Shipper) -> None:
         # The other half of the objective is for the upload.
