@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import metrics as snapshot
@@ -16,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
+from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import metrics as log_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as recovery
 from lab.situations import read_rules
 from tools.reference import BUILDING_BLOCK
@@ -44,6 +46,7 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
     exposition = (
         snapshot.render("success", {**run_metrics, "product": "OpenBao"}, [("s3", destination_metrics)])
         + pki_metrics.render(deadlines)
+        + log_metrics.render(defaultdict(int), {"s3": defaultdict(int)}, "")
         + detection.render(report, 1.0)
         + record.render_metrics([])
         + recovery.render_metrics({"status": "failed", "nodes": []}, 1.0)

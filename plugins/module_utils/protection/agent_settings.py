@@ -58,10 +58,10 @@ def to_io_class(value: object) -> str:
     return str(value)
 
 
-def _to_days(value: object) -> int:
-    days = int(str(value)) if str(value).isdecimal() else 0
-    if not days:
-        raise ValueError("it must be a whole number of days, at least 1")
+def _to_days(value: object) -> float:
+    days = parse_duration(value, "d")
+    if days <= 0:
+        raise ValueError("it must be longer than 0")
     return days
 
 
@@ -101,7 +101,7 @@ class AgentSettings:
     heartbeat: Options
     only_on_leader: bool
     max_key_loss_percent: int
-    log_keep_days: int
+    log_keep_days: float
     read_back_every: int
     first_byte_timeout: float
     seal_key_id: str

@@ -42,8 +42,8 @@ argument_specs:
         type: raw
         version_added: 1.1.0
       vault_snapshot_log_keep_days:
-        description: Days for which the stores keep the Raft log, if O(vault_rpo) is below V(2m).
-        type: int
+        description: Days for which the stores keep the Raft log, if O(vault_rpo) is below V(2m). Also accepts a duration, such as V(12h).
+        type: raw
         default: 2
         version_added: 1.2.0
       vault_snapshot_name:

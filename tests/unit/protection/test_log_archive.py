@@ -90,7 +90,7 @@ def test_the_key_of_a_host_or_of_a_failed_run_stays(rpo):
 
 @pytest.mark.parametrize("inventory", [{}, {"vault_snapshot_destinations": [STORE]}])
 def test_later_runs_without_the_variables_keep_the_archive(inventory):
-    job = protect(make_host(variables={**inventory, "vault_snapshot_log_keep_days": "7"}))
+    job = protect(make_host(variables={**inventory, "vault_snapshot_log_keep_days": "168h"}))
     assert job["config"]["raft_log"] == {"data_directory": "/opt/vault/data", "rpo": 10, "keep_days": 7}
     assert job["credentials"][job["config"]["destinations"][0]["log_key_credential"]] == KEY
     assert KEY not in json.dumps([job["config"], job["units"]])
@@ -110,7 +110,7 @@ def test_the_restore_test_gets_the_key():
     [
         ({}, "Run protect_vault"),
         ({"vault_snapshot_only_on_leader": False}, "must run on a node"),
-        ({"vault_snapshot_log_keep_days": 0}, "at least 1"),
+        ({"vault_snapshot_log_keep_days": 0}, "longer than 0"),
     ],
 )
 def test_the_role_refuses(variables, reason):
