@@ -111,7 +111,7 @@ groups:
             Check custodes-raft-log.service on the leader.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-log-archive-lagging.md
 
-      # The archive proves itself daily. The `for` duration covers the first proof.
+      # The archive proves itself daily.
       - alert: VaultLogArchiveUntrusted
         expr: >-
           min by (cluster, vault, destination) (vault_snapshot_log_trusted) == 0
