@@ -10,8 +10,10 @@ from typing import Any
 
 from ..base.errors import ServiceError
 from ..base.owned_files import put
+from ..base.paths import discard_tree
 from ..node.agent_units import name_raft_log_service
 from ..raft_log import metrics
+from ..raft_log.status import Mailbox
 from .desired_state import UNITS_DIRECTORY, Host
 from .service import CommandRunner
 
@@ -26,9 +28,11 @@ def remove_log_service(config: Mapping[str, Any], run: CommandRunner, host: Host
         status, out, error = run(["systemctl", "disable", "--now", service], {})
         if status:
             raise ServiceError(f"Cannot stop {service}: {(error or out).strip()} Fix the cause, and run this again.")
-        # The last metrics would report a lagging archive forever.
+        # The last metrics and the last status would report a lagging archive.
         if config.get("metrics_file"):
             put(str(metrics.locate(host.path(config["metrics_file"]))), None)
+        if config.get("state_directory"):
+            discard_tree(Mailbox(host.path(config["state_directory"])).directory)
         put(str(unit), None)
         run(["systemctl", "daemon-reload"], {})
         run(["systemctl", "reset-failed", service], {})

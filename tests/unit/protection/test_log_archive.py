@@ -127,10 +127,11 @@ def test_the_unit_hides_the_secrets_of_the_server_but_not_its_data():
 
 @pytest.mark.parametrize(("step", "stays"), [("roll_back", True), ("roll_back", False), ("remove", False)])
 def test_the_service_and_its_metrics_stay_only_if_a_rollback_returns_to_them(tmp_path, step, stays):
-    service = {f"etc/systemd/system/{SERVICE}": "", "metrics/vault.log.prom": ""}
+    service = {f"etc/systemd/system/{SERVICE}": "", "metrics/vault.log.prom": "", "state/raft-log/status.json": ""}
     plant(tmp_path, {"run/systemd/system/a": "", "etc/custodes/snapshot.json": "{}", **(service if stays else {})})
     saved, commands = save_files(str(tmp_path)), []
-    plant(tmp_path, {**service, "etc/custodes/snapshot.json": '{"metrics_file": "/metrics/vault.prom"}'})
+    config = {"metrics_file": "/metrics/vault.prom", "state_directory": "/state"}
+    plant(tmp_path, {**service, "etc/custodes/snapshot.json": json.dumps(config)})
 
     def run(command, _environment):
         commands.append(" ".join(command))
