@@ -1,0 +1,222 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Apply the snapshot CronJob, and run one Job of it. The functions raise KubectlError and ProtectionError."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from ..base.command_output import hide_in_output
+from ..base.errors import KubectlError, ProtectionError
+from ..base.text import escape_line
+from ..base.untrusted import DataError, load_json
+from ..net.kubectl import Kubectl
+
+Object = Mapping[str, Any]
+
+NAME = "vault-snapshot"
+"""Name of the CronJob, and the default name of its Secret and its service account."""
+PYTHON = "3.13"
+IMAGE = f"docker.io/library/python:{PYTHON}-slim"
+
+_SELECTOR = f"--selector=app.kubernetes.io/name={NAME}"
+_TESTED = "custodes/tested-with"
+"""Annotation of the CronJob. Without it, the last Job that this file has started did not store a snapshot."""
+_WARNING_SECONDS = 20
+"""Kubernetes also warns about conditions that pass, such as a Secret that the kubelet does not know yet."""
+_START_SECONDS = 600
+_CANNOT_START = ("ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName", "CreateContainerConfigError")
+_NEW_NODE = ("TriggeredScaleUp", "Nominated")
+"""The events of the Cluster Autoscaler and of Karpenter."""
+
+
+def start(kubectl: Kubectl, objects: Sequence[Object]) -> str:
+    """Apply the objects, run one Job, and return the name of the snapshot that it has stored."""
+    apply(kubectl, objects)
+    return run_job(kubectl)
+
+
+def read_cronjob(kubectl: Kubectl) -> Object:
+    """Return our CronJob, or {}. OpenBao's chart can give its own snapshot agent the same name."""
+    cronjob = kubectl.get("cronjob", NAME, schema=dict) or {}
+    if cronjob and all(one["name"] != "custodes" for one in _get_pod(cronjob)["containers"]):
+        raise ProtectionError(
+            f"The CronJob {kubectl.namespace}/{NAME} belongs to another tool. If that is the chart, set "
+            "snapshotAgent.enabled=false. Otherwise, set vault_snapshot_kubernetes_namespace to another namespace."
+        )
+    return cronjob
+
+
+def read_config(kubectl: Kubectl, cronjob: Object) -> str:
+    """Return the agent's configuration, or ""."""
+    name = next((one["configMap"]["name"] for one in _get_pod(cronjob)["volumes"] if one["name"] == "config"), "")
+    configmap = kubectl.get("configmap", name, schema=dict) if name else None
+    return str(configmap["data"]["snapshot.json"]) if configmap else ""
+
+
+def is_tested(cronjob: Object) -> bool:
+    """Return whether the last call of `run_job` has succeeded."""
+    return _TESTED in cronjob.get("metadata", {}).get("annotations", {})
+
+
+def apply(kubectl: Kubectl, objects: Sequence[Object], *, check_mode: bool = False) -> bool:
+    """Return whether an object has changed."""
+    read_cronjob(kubectl)
+    secrets = [one for one in objects if one["kind"] == "Secret"]
+    others = [one for one in objects if one["kind"] != "Secret"]
+    before = _send(kubectl, [*secrets, *others], "get", "--ignore-not-found")
+    command = ["apply", "--server-side", "--force-conflicts", f"--dry-run={'server' if check_mode else 'none'}"]
+    # The default manager takes over from an earlier `kubectl apply`, and would remove the user's keys from a Secret.
+    after = _send(kubectl, secrets, *command, "--field-manager=custodes")
+    after += _send(kubectl, others, *command)
+    return list(map(_get_content, before)) != list(map(_get_content, after))
+
+
+def run_job(kubectl: Kubectl) -> str:
+    """Run the CronJob once, and return the name of the stored snapshot."""
+    template = read_cronjob(kubectl)["spec"]["jobTemplate"]["spec"]
+    # A retry would only delay the reason. The time to live removes the Job of an interrupted run.
+    spec = {**template, "backoffLimit": 0, "ttlSecondsAfterFinished": 3600}
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"generateName": f"{NAME}-now-"}, "spec": spec}
+    kubectl.run("annotate", "cronjob", NAME, f"{_TESTED}-")
+    name = _send(kubectl, [job], "create")[0]["metadata"]["name"]
+    try:
+        snapshot = _read_result(kubectl, _wait(kubectl, name))
+    finally:
+        with suppress(KubectlError):
+            kubectl.run("delete", "job", name, "--wait=false")
+    kubectl.run("annotate", "cronjob", NAME, f"{_TESTED}={snapshot}", "--overwrite")
+    return snapshot
+
+
+def prune(kubectl: Kubectl) -> bool:
+    """Delete our ConfigMaps that neither the CronJob nor an unfinished Job mounts. Return whether there were any."""
+    users = [read_cronjob(kubectl), *(job for job in _list(kubectl, "jobs") if not _find_end(job))]
+    volumes = json.dumps([_get_pod(user).get("volumes") for user in users])
+    outdated = [name for name in _list_configmaps(kubectl) if json.dumps(name.partition("/")[2]) not in volumes]
+    delete(kubectl, outdated)
+    return bool(outdated)
+
+
+def list_installed(kubectl: Kubectl) -> list[str]:
+    """Return our objects as KIND/NAME. A Secret or a service account with another name is the user's."""
+    configmaps = _list_configmaps(kubectl)
+    if not (read_cronjob(kubectl) or configmaps):
+        return []
+    named = kubectl.run("get", "cronjob,secret,serviceaccount", NAME, "--ignore-not-found", "--output=name")
+    return [*named.split(), *configmaps]
+
+
+def delete(kubectl: Kubectl, names: Sequence[str]) -> None:
+    """Delete objects, given as KIND/NAME."""
+    if names:
+        kubectl.run("delete", *names, "--ignore-not-found", "--wait=false")
+
+
+def _wait(kubectl: Kubectl, job: str) -> Object:
+    """Return the pod when it has ended. Kubernetes ends a running pod at the deadline of the Job."""
+    started_at = calm_at = time.monotonic()
+    while True:
+        pod = next(iter(_list(kubectl, "pods", f"--selector=job-name={job}")), {})
+        phase = pod.get("status", {}).get("phase")
+        if phase in ("Succeeded", "Failed"):
+            return pod
+        if not pod:
+            _require_active(kubectl, job)
+        if phase != "Running":
+            waiting = _get_state(pod, "waiting")
+            warning, expects_node = _read_events(kubectl, pod["metadata"]["name"] if pod else job)
+            now = time.monotonic()
+            if expects_node or not warning:
+                calm_at = now
+            if waiting.get("reason") in _CANNOT_START:
+                raise _make_error(kubectl, "cannot start", _describe(waiting))
+            if now - calm_at > _WARNING_SECONDS or now - started_at > _START_SECONDS:
+                reason = _describe(warning or waiting) or "Kubernetes reports no reason"
+                raise _make_error(kubectl, f"has not started after {now - started_at:.0f} s", reason)
+        time.sleep(1)
+
+
+def _require_active(kubectl: Kubectl, name: str) -> None:
+    job = kubectl.get("job", name, schema=dict)
+    end = _find_end(job) if job else {"reason": "the Job was deleted"}
+    if end:
+        raise _make_error(kubectl, "has ended without a pod", _describe(end))
+
+
+def _read_events(kubectl: Kubectl, name: str) -> tuple[Object, bool]:
+    """Return an object's last event if it is a warning, and whether an autoscaler adds a node for the object."""
+    events = _list(kubectl, "events", f"--field-selector=involvedObject.name={name}")
+    events = [event for event in events if event.get("reason") != "NotTriggerScaleUp"]
+    warning = events[-1] if events and events[-1].get("type") == "Warning" else {}
+    return warning, any(event.get("reason") in _NEW_NODE for event in events)
+
+
+def _read_result(kubectl: Kubectl, pod: Object) -> str:
+    try:
+        log = kubectl.run("logs", pod["metadata"]["name"], "--container=custodes", "--tail=200")
+    except KubectlError as error:
+        log = str(error)
+    stored = re.search(r"(?m)^Snapshot (\S+): ", log)
+    if stored and pod["status"]["phase"] == "Succeeded":
+        return stored[1]
+    reason = _describe(pod["status"]) or _describe(_get_state(pod, "terminated"))
+    raise _make_error(kubectl, "has not reported a valid snapshot", f"{reason}. Its log: {log or 'empty'}")
+
+
+def _make_error(kubectl: Kubectl, outcome: str, reason: str) -> ProtectionError:
+    text = escape_line(" ".join(hide_in_output(reason).split())).rstrip(".")
+    if len(text) > 1500:
+        text = f"{text[:300]} ... {text[-1200:]}"
+    return ProtectionError(f"The CronJob {kubectl.namespace}/{NAME} is applied, but its Job {outcome}: {text}.")
+
+
+def _describe(state: Object) -> str:
+    return ": ".join(state[key] for key in ("reason", "message") if state.get(key))
+
+
+def _get_state(pod: Object, name: str) -> Object:
+    statuses = pod.get("status", {}).get("containerStatuses", ())
+    return next((one["state"][name] for one in statuses if name in one["state"]), {})
+
+
+def _find_end(job: Object) -> Object:
+    conditions = job["status"].get("conditions", ())
+    return next((one for one in conditions if one["type"] in ("Complete", "Failed") and one["status"] == "True"), {})
+
+
+def _get_pod(owner: Object) -> Object:
+    job = owner["spec"].get("jobTemplate", owner)
+    return dict(job["spec"]["template"]["spec"])
+
+
+def _get_content(resource: Object) -> Object:
+    return {key: value for key, value in resource.items() if key not in ("metadata", "status")}
+
+
+def _list_configmaps(kubectl: Kubectl) -> list[str]:
+    names = kubectl.run("get", "configmaps", _SELECTOR, "--output=name").split()
+    return [name for name in names if re.fullmatch(rf"configmap/{NAME}-[0-9a-f]{{10}}", name)]
+
+
+def _list(kubectl: Kubectl, *arguments: str) -> list[Object]:
+    return list((kubectl.get(*arguments, schema=dict) or {}).get("items", ()))
+
+
+def _send(kubectl: Kubectl, objects: Sequence[Object], *command: str) -> list[Object]:
+    """Return the objects of the response."""
+    if not objects:
+        return []
+    request = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
+    text = kubectl.run(*command, "--filename=-", "--output=json", stdin=request, timeout=120)
+    try:
+        response = load_json(text, dict, max_bytes=2**24) if text.strip() else {"items": []}
+    except DataError as error:
+        raise kubectl.make_error(command, f"the response is not valid, because {error}") from None
+    return list(response.get("items", [response]))
