@@ -21,8 +21,8 @@ extends_documentation_fragment:
 options:
   recovery:
     description:
-      - Whether to fail if a recovery would get stuck, because a permission is missing or C(podManagementPolicy) is
-        not C(Parallel).
+      - Whether to fail if a recovery would get stuck, because a permission is missing or the Raft addresses are
+        IP addresses of pods. With O(raft_data), C(podManagementPolicy) must also be C(Parallel).
     type: bool
     default: false
   snapshot:
@@ -103,7 +103,7 @@ def main() -> None:
         options = module.params
         statefulset = open_statefulset(options["kubernetes"])
         if options["recovery"]:
-            statefulset.check_recoverable()
+            statefulset.check_recoverable(quorum=options["raft_data"])
         result: dict[str, Any] = {
             "changed": False,
             "kubernetes": statefulset.options,

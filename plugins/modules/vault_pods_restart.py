@@ -14,6 +14,7 @@ description:
   - Deletes each pod of the StatefulSet in O(kubernetes), which is required, and waits for the new pod before it deletes
     the next one. The leader is last. If a pod does not become healthy, the module leaves the other pods running.
   - A new pod has the current template of the StatefulSet, so the restart applies a pending C(helm upgrade).
+  - With C(OrderedReady), the module deletes a pod only when all previous pods are ready.
   - The module needs C(kubectl), but no token. O(url) is not used.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

@@ -150,7 +150,6 @@ def test_pins_the_context_and_plans_the_restart_of_the_leader_last(pods: Pods) -
 @pytest.mark.parametrize(
     ("changes", "expected"),
     [
-        ({"podManagementPolicy": "OrderedReady"}, "Change the policy to Parallel"),
         ({"volumeClaimTemplates": []}, "deleting a pod could delete its data"),
         ({"volumeClaimTemplates": [{"metadata": {"name": "audit"}}]}, "deleting a pod could delete its data"),
         ({"template": {"spec": {"containers": [{**CONTAINER, "env": [BY_IP]}]}}}, "its Raft peers keep the old one"),

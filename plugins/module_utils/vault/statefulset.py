@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from typing import IO, Any, Optional
 
 from ..base.errors import KubectlError
@@ -32,8 +33,9 @@ _STATEFULSET = {
         "template": {"spec": {"containers": [_CONTAINER]}},
     }
 }
-_POD = {"metadata": _METADATA, "status": {"phase": str}}
+_POD = {"metadata": _METADATA, "status": {"phase": str, "conditions": [{"type": str, "status": str}]}}
 _CLAIM = {"metadata": _METADATA, "spec": {"volumeName": str}}
+NOT_CREATED = "not created yet"
 
 
 @dataclass(frozen=True)
@@ -62,6 +64,11 @@ class StatefulSet:
         """The value of the connection option ``kubernetes`` that selects this StatefulSet, with its context."""
         options = {**asdict(self.kubectl), "statefulset": self.name}
         return {name: value for name, value in options.items() if value}
+
+    @property
+    def starts_in_order(self) -> bool:
+        """Whether a sealed or empty pod keeps Kubernetes from creating another pod."""
+        return not self.parallel and len(self.urls) > 1
 
     def execute(
         self,
@@ -96,40 +103,66 @@ class StatefulSet:
         claim = self.kubectl.get(f"persistentvolumeclaim/{self.volume}-{pod}", schema=_CLAIM) or {}
         return bool((claim.get("spec") or {}).get("volumeName"))
 
-    def recreate(self, pods: Sequence[str], timeout: float) -> None:
-        """Delete the pods, and wait up to `timeout` seconds until new pods run. Raises KubectlError."""
-        previous = {pod: self._read_pod(pod)[0] for pod in pods}
-        self.kubectl.run("delete", *(f"pod/{pod}" for pod in pods), "--wait=false", "--ignore-not-found")
-        deadline = time.monotonic() + timeout
-        for pod in pods:
-            while True:
-                try:
-                    uid, phase = self._read_pod(pod)
-                    if uid != previous[pod] and phase == "Running":
-                        break
-                    state = f"it is {phase}."
-                except KubectlError as error:
-                    # A short outage of the API server must not interrupt a restart.
-                    state = str(error)
-                if time.monotonic() > deadline:
-                    raise KubectlError(
-                        f"The pod {pod} was deleted, but is not running again after {timeout:g} s: {state} Run "
-                        f"'kubectl --namespace {self.kubectl.namespace} describe pod {pod}'."
-                    )
-                time.sleep(1)
+    def read_phase(self, pod: str) -> str:
+        """Return the phase of a pod, or NOT_CREATED. Raises KubectlError."""
+        return self._read_pod(pod)[1]
 
-    def check_restartable(self) -> None:
-        """Raise KubectlError if a new pod would not find its Raft peers."""
-        if "POD_IP" in self.cluster_address:
+    def wait_running(self, pod: str, timeout: float) -> None:
+        """Wait up to `timeout` seconds until Kubernetes has created and started a pod. Raises KubectlError."""
+        if problem := _wait(partial(self._explain_not_running, pod, None), timeout):
             raise KubectlError(
-                f"Cannot restart the pods of {self.name} safely: their cluster address is {self.cluster_address}. A "
-                "new pod has another IP address, but its Raft peers keep the old one. Nothing was changed. See "
-                "server.ha.clusterAddr in docs/guides/kubernetes.md."
+                f"The pod {pod} is not running after {timeout:g} s: {problem} Kubernetes creates it when all previous "
+                f"pods are ready. Run 'kubectl --namespace {self.kubectl.namespace} describe pods'."
             )
 
-    def check_recoverable(self) -> None:
+    def recreate(self, pods: Sequence[str], timeout: float) -> None:
+        """Delete the pods, and wait up to `timeout` seconds until each new pod runs. Raises KubectlError."""
+        for pod in pods if self.starts_in_order else ():
+            if problem := _wait(partial(self._explain_blocked, pod), timeout):
+                raise KubectlError(
+                    f"The pod {pod} was not deleted, because with OrderedReady, Kubernetes would not create it again: "
+                    f"{problem} Unseal or repair the previous pods first."
+                )
+        previous = {pod: self._read_pod(pod)[0] for pod in pods}
+        self.kubectl.run("delete", *(f"pod/{pod}" for pod in pods), "--wait=false", "--ignore-not-found")
+        for pod in pods:
+            if problem := _wait(partial(self._explain_not_running, pod, previous[pod]), timeout):
+                raise KubectlError(
+                    f"The pod {pod} was deleted, but is not running again after {timeout:g} s: {problem} Run "
+                    f"'kubectl --namespace {self.kubectl.namespace} describe pod {pod}'."
+                )
+
+    def find_refusal(self, quorum: bool = False) -> str:
+        """Return why a restore, or else a quorum recovery, refuses these pods, and the remedy. Empty if it does not."""
+        if "POD_IP" in self.cluster_address:
+            return (
+                f"Cannot restart the pods of {self.name} safely: their cluster address is {self.cluster_address}. A "
+                "new pod has another IP address, but its Raft peers keep the old one. See server.ha.clusterAddr in "
+                "docs/guides/kubernetes.md."
+            )
+        if quorum and self.starts_in_order:
+            return (
+                f"Cannot recover the quorum of {self.name}: its podManagementPolicy is OrderedReady, so Kubernetes "
+                f"does not restart a surviving pod while a previous pod is sealed or empty. {self.advise_parallel()}"
+            )
+        return ""
+
+    def advise_parallel(self) -> str:
+        """Return how to change the podManagementPolicy, which Kubernetes cannot change in place."""
+        return (
+            f"Change the policy to Parallel: run 'kubectl --namespace {self.kubectl.namespace} delete statefulset "
+            f"{self.name} --cascade=orphan', which keeps the pods and their volumes. Then deploy the chart with "
+            "server.podManagementPolicy=Parallel."
+        )
+
+    def check_restartable(self, quorum: bool = False) -> None:
+        """Raise KubectlError with the result of `find_refusal`, if it has one."""
+        if refusal := self.find_refusal(quorum):
+            raise KubectlError(f"{refusal} Nothing was changed.")
+
+    def check_recoverable(self, quorum: bool = False) -> None:
         """Raise KubectlError if a recovery would get stuck halfway, for example because a permission is missing."""
-        self.check_restartable()
+        self.check_restartable(quorum)
         pod = f"pod/{next(iter(self.urls))}"
         for request in (
             ("create", pod, "--subresource=portforward"),
@@ -144,17 +177,38 @@ class StatefulSet:
                     f"Cannot confirm the permission to {' '.join(request)}: {error} Nothing was changed. The recovery "
                     "needs the permissions in manifests/rbac/vault-recovery.yml."
                 ) from None
-        if not self.parallel and len(self.urls) > 1:
-            raise KubectlError(
-                f"Cannot recover the StatefulSet {self.name}: its podManagementPolicy is OrderedReady, so Kubernetes "
-                "does not create a pod while a previous pod is sealed or empty. Nothing was changed. Change the policy "
-                "to Parallel as described in docs/guides/kubernetes.md, then run this again."
-            )
+
+    def _explain_not_running(self, pod: str, deleted_uid: Optional[str]) -> str:
+        uid, phase = self._read_pod(pod)
+        return "" if uid != deleted_uid and phase == "Running" else f"it is {phase}."
+
+    def _explain_blocked(self, pod: str) -> str:
+        pods = list(self.urls)
+        for previous in pods[: pods.index(pod)]:
+            found = self.kubectl.get(f"pod/{previous}", schema=_POD)
+            conditions = get_field(found, "status", "conditions") or []
+            if not any(one.get("type") == "Ready" and one.get("status") == "True" for one in conditions):
+                return f"{previous} is not ready."
+        return ""
 
     def _read_pod(self, pod: str) -> tuple[Optional[str], str]:
         """Return the UID and the phase of a pod."""
         found = self.kubectl.get(f"pod/{pod}", schema=_POD)
-        return get_field(found, "metadata", "uid"), get_phase(found) or "not created yet"
+        return get_field(found, "metadata", "uid"), get_phase(found) or NOT_CREATED
+
+
+def _wait(find_problem: Callable[[], str], timeout: float) -> str:
+    """Return "" as soon as there is no problem, or the problem that remains after `timeout` seconds."""
+    deadline = time.monotonic() + timeout
+    while True:
+        try:
+            problem = find_problem()
+        except KubectlError as error:
+            # A short outage of the API server must not interrupt a recovery.
+            problem = str(error)
+        if not problem or time.monotonic() >= deadline:
+            return problem
+        time.sleep(1)
 
 
 def make_kubectl(options: Mapping[str, Any]) -> Kubectl:

@@ -53,6 +53,8 @@ def walk(changes, cluster, faults=()):
         finish(journal, step)
         if step is Step.STOP_OTHERS:
             journal.state["stopped"] = nodes_to_stop(journal, cluster)
+        if step in (Step.GATHER_PODS, Step.JOIN_PODS):
+            journal.state.update(absent_pods=[], unchecked_pods=[])
         if step in (Step.RESTART, Step.REPAIR, Step.REJOIN) or step in faults:
             journal.get(RestoreRun).fault = dict(faults).get(step)
     return " ".join(steps)
@@ -93,6 +95,25 @@ def walk(changes, cluster, faults=()):
 )
 def test_steps_of_a_run(changes, nodes, expected):
     assert walk(changes, dict(zip("abc", nodes, strict=False))) == expected
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({}, f"initialize gather_pods restore {VERIFY}"),
+        ({"standby_reads": True}, f"initialize gather_pods restore restart {VERIFY}"),
+        ({"seal_type": "shamir"}, f"initialize restore join_pods {VERIFY}"),
+        ({"action": "continue", "absent_pods": []}, f"initialize gather_pods restore {VERIFY}"),
+        ({"action": "continue", "absent_pods": [], "unchecked_pods": []}, f"initialize restore {VERIFY}"),
+        ({"action": "replace"}, f"gather_pods safety_snapshot restore {VERIFY}"),
+        ({"action": "verify", "unchecked_pods": [], "standby_reads": True}, f"restart join_pods {VERIFY}"),
+        ({"action": "verify", "absent_pods": [], "seal_type": "shamir"}, f"join_pods {VERIFY}"),
+        ({"check_mode": True}, "discard"),
+    ],
+)
+def test_steps_for_pods_that_start_in_order(changes, expected):
+    pods = {"kubernetes": {"namespace": "vault"}, "absent_pods": ["b", "c"], "unchecked_pods": ["b", "c"]}
+    assert walk({**NO_HOSTS, **pods, **changes}, {}) == f"{PREFLIGHT} {expected}"
 
 
 @pytest.mark.parametrize(

@@ -40,21 +40,26 @@ def join_nodes(context: Context, urls: Sequence[str], on_hang: OnHang = lambda _
     context.record(name, {"restored_cluster_id": context.clean(cluster_id)})
 
 
+def get_join_pause(context: Context, followers: int) -> float:
+    """Return the seconds before each follower gets its key shares, so that the restored rate limits let it join."""
+    manifest = context.state.get("chosen", {}).get("manifest") or {}
+    return choose_join_pause(known_dependencies(manifest)["quotas"], followers)
+
+
 def _unseal_cluster(context: Context, urls: Sequence[str], on_hang: OnHang) -> None:
     leader, *followers = urls
-    manifest = context.state.get("chosen", {}).get("manifest") or {}
-    pause = choose_join_pause(known_dependencies(manifest)["quotas"], len(followers))
+    pause = get_join_pause(context, len(followers))
 
     def unseal_follower(turn: int, url: str) -> None:
         time.sleep(turn * pause)
         try:
-            _unseal_node(context, url, leader)
+            unseal_node(context, url, leader)
         except VaultUnreachableError as error:
             on_hang(url, error)
             raise
 
     # The first node tests the key shares, because a wrong one makes a standby hang until it is restarted.
-    _unseal_node(context, leader, None)
+    unseal_node(context, leader, None)
     if pause:
         # A node that has not joined after this gets another attempt in its turn, which reports the problem.
         join_empty_nodes(context.client(leader), context.pollers(followers), context.settings.wait_timeout)
@@ -66,10 +71,10 @@ def unseal_members(context: Context, urls: Iterable[str]) -> None:
     """Unseal nodes that have their data, if they do not unseal themselves."""
     if context.run.is_shamir:
         for url in urls:
-            _unseal_node(context, url, None)
+            unseal_node(context, url, None)
 
 
-def _unseal_node(context: Context, url: str, leader: str | None) -> None:
+def unseal_node(context: Context, url: str, leader: str | None) -> None:
     """Unseal a node. If it is empty, it first joins `leader`."""
     settings = context.settings
     status = join_and_unseal(

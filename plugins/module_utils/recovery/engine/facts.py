@@ -90,6 +90,8 @@ class State(TypedDict, total=False):
         data_directories: the last data directory that a node's host has reported. A node that is down reports none.
         seen_empty: nodes that a run of this recovery has found running and empty.
         stopped: empty nodes that this recovery has stopped, or is about to stop.
+        absent_pods: nodes that Kubernetes starts only when the previous pods are ready. Each plan finds them again.
+        unchecked_pods: nodes that were absent, until the recovery has seen that they have no data of their own.
         initializing: this recovery has sent, or is about to send, the request that initializes the first node.
         init_shares: number of key shares and threshold in that request. None once the initialization has succeeded.
         restore: ``begun``, ``done`` or None.
@@ -113,6 +115,8 @@ class State(TypedDict, total=False):
     data_directories: dict[str, str]
     seen_empty: list[str]
     stopped: list[str]
+    absent_pods: list[str]
+    unchecked_pods: list[str]
     initializing: bool | None
     init_shares: int | None
     temporary_cluster_id: str | None

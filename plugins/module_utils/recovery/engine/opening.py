@@ -42,7 +42,7 @@ def start(settings: Settings, terminal: Terminal, check_mode: bool = False) -> C
     members = [host.url for host in settings.hosts]
     if settings.kubernetes:
         statefulset = open_statefulset(settings.kubernetes)
-        statefulset.check_recoverable()
+        statefulset.check_recoverable(quorum=settings.quorum)
         kubernetes = dict(statefulset.options)
         members = list(statefulset.urls.values())
         terminal.say(f"StatefulSet: {', '.join(f'{name} {value}' for name, value in kubernetes.items() if value)}")

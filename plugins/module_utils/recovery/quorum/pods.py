@@ -88,7 +88,7 @@ def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any
     try:
         lines = statefulset.execute(pod, _INSPECT, path)
         names = re.findall(r"(?m)^entry (.*)$", lines)
-        index, peers = _read_peers(statefulset, pod, path) if DATABASE in names else (0, [])
+        index, peers = read_peers(statefulset, pod, path) if DATABASE in names else (0, [])
     except KubectlError as error:
         return {"msg": str(error)}
     return {
@@ -103,7 +103,8 @@ def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any
     }
 
 
-def _read_peers(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, list[dict[str, Any]]]:
+def read_peers(statefulset: StatefulSet, pod: str, path: str) -> tuple[int, list[dict[str, Any]]]:
+    """Return the Raft index and the peers in a pod's database. Raises KubectlError, QuorumError."""
     try:
         # Not through base/: the file has no name, so no other user can open it. Its secrets are encrypted.
         with tempfile.TemporaryFile() as file:

@@ -20,7 +20,7 @@ from ..engine.journal import Journal
 from ..engine.run import Failure
 from ..engine.settings import Settings, needs_age_key
 from ..engine.step import BaseStep, Procedure, skip_passed
-from .nodes import can_set_aside, nodes_to_start, nodes_to_stop, restart_reason
+from .nodes import awaits_pods, can_set_aside, nodes_to_start, nodes_to_stop, restart_reason
 from .plan import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY
 from .progress import HungNodes, LockedOutNodes, NeedsRestart, RestoreRun
 from .steps import TITLES, Step
@@ -111,6 +111,8 @@ def _prepare_nodes(journal: Journal, observe: Observe) -> Iterator[Step]:
         if Step.STOP_OTHERS.is_ahead(journal.run.done) and nodes_to_stop(journal, observe()):
             yield Step.STOP_OTHERS
         yield Step.INITIALIZE
+    if awaits_pods(journal.state) and action != VERIFY and not journal.run.is_shamir:
+        yield Step.GATHER_PODS
     if action == REPLACE:
         yield Step.SAFETY_SNAPSHOT
 
@@ -120,6 +122,8 @@ def _restore(journal: Journal, settings: Settings) -> Iterator[Step]:
         yield Step.RESTORE
     if restart_reason(journal, settings.drill):
         yield Step.RESTART
+    if awaits_pods(journal.state):
+        yield Step.JOIN_PODS
 
 
 def _verify(journal: Journal) -> Iterator[Step]:

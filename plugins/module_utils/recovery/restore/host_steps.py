@@ -24,6 +24,7 @@ from ..engine.operations import find_backups, format_backups, get_host, list_pro
 from ..engine.run import Operation
 from .nodes import may_be_hung, needs_restart, nodes_to_start, nodes_to_stop, restart_reason, stopped_nodes
 from .observation import archive_keys
+from .pod_steps import POD_SECONDS
 from .progress import HungNodes, LockedOutNodes, NeedsRestart, Restart, RestoreRun
 
 STOP_SECONDS = 10.0
@@ -230,7 +231,7 @@ def note_restart(context: Context) -> None:
     context.journal.get(RestoreRun).fault = None
     if context.run.kubernetes:
         goal = "reachable" if context.run.is_shamir else "unsealed"
-        restart_statefulset(context.statefulset, context.connection, context.nodes, goal, [], 300.0)
+        restart_statefulset(context.statefulset, context.connection, context.nodes, goal, [], POD_SECONDS)
     problems = list_problems(context.answers)
     if not problems:
         context.record(f"Restart every node: {reason.value}", {"stopped": [], "restarted": True})

@@ -21,6 +21,11 @@ def stopped_nodes(state: State, cluster: Cluster) -> list[str]:
     return [url for url in stopped if url in cluster and not cluster[url].up]
 
 
+def awaits_pods(state: State) -> bool:
+    """Return whether pods that start in order have yet to start, or to be checked."""
+    return bool(state.get("absent_pods") or state.get("unchecked_pods"))
+
+
 def nodes_to_start(journal: Journal, cluster: Cluster) -> list[str]:
     """Return the nodes of an interrupted recovery that have crashed, or that a killed run left stopped.
 

@@ -175,6 +175,8 @@ def _list_steps(inputs: PlanInputs, source: Source, action: Action, set_aside: l
     if stops_others:
         yield f"stop the empty nodes other than {inputs.nodes[0]['url']}"
     yield from STEPS[action]
+    if inputs.absent_pods and source.seal_type != "shamir":
+        yield "join each further pod when Kubernetes starts it"
     if action != VERIFY:
         yield f"restore {inputs.snapshot.get('path')} on the leader"
     if stops_others or inputs.stopped:
@@ -202,7 +204,7 @@ def _has_only_empty_followers(inputs: PlanInputs, set_aside: list[str]) -> bool:
 
 
 def _has_standby_reads(inputs: PlanInputs) -> bool:
-    node_count = len(inputs.nodes) + len(inputs.stopped)
+    node_count = len(inputs.nodes) + len(inputs.stopped) + len(inputs.absent_pods)
     return node_count > 1 and any(map(_reads_on_standby, inputs.reachable_nodes))
 
 

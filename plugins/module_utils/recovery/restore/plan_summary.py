@@ -116,6 +116,8 @@ def _describe_nodes(inputs: PlanInputs) -> Iterator[str]:
         yield f"Node {node['url']}: {node['state']}, {_describe_server(node)}"
     for url in inputs.stopped:
         yield f"Node {url}: empty, stopped by this recovery"
+    for url in inputs.absent_pods:
+        yield f"Node {url}: not checked, because Kubernetes starts it when the previous pods are ready"
 
 
 def _describe_login(inputs: PlanInputs, check_mode: bool) -> Iterator[str]:

@@ -43,6 +43,7 @@ from .nodes import needs_restart, stopped_nodes
 from .observation import plan_recovery
 from .origin import check_origin
 from .plan import NOTHING, REPLACE, VERIFY
+from .pod_steps import check_absent, find_absent
 from .progress import RestorePlan, RestoreRun
 from .requirements import find_missing_stanzas
 from .risks import Risk, assess, summarize
@@ -141,6 +142,8 @@ def plan(context: Context) -> None:
     run = context.run
     progress = context.journal.get(RestoreRun)
     context.save({"stopped": stopped_nodes(context.state, context.observe())})
+    if run.kubernetes:
+        context.save({"absent_pods": find_absent(context)})
     _check_transit(context)
     check_addresses(context, context.running)
     _identify(context)
@@ -149,6 +152,7 @@ def plan(context: Context) -> None:
     run.seal_type = result["seal_type"]
     run.key_threshold = result["key_threshold"]
     progress.plan = RestorePlan(result["cluster_id"], result["leader"], result["standby_reads"], result["set_aside"])
+    check_absent(context)
     if progress.shows_plan:
         context.say(result["summary"])
     if run.action not in (VERIFY, NOTHING):
@@ -184,6 +188,7 @@ def _make_plan(context: Context) -> dict[str, Any]:
         generate_root_enabled=settings.generate_root_enabled,
         allow_other_product=settings.allow_other_product,
         stopped=state["stopped"],
+        absent_pods=state.get("absent_pods", []),
         controls=progress.controls,
         movable=with_directory if progress.controls else set(),
     )
@@ -324,7 +329,9 @@ def _get_manifest(context: Context) -> Manifest:
 def _list_node_checks(context: Context) -> list[dict[str, Any]]:
     """Return what each running node has of the snapshot's dependencies. The run that stopped a node has checked it."""
     if context.run.kubernetes:
-        return check_pods(context.statefulset, known_dependencies(_get_manifest(context)))
+        absent = [context.statefulset.find_pod(url) for url in context.state.get("absent_pods", ())]
+        checks = check_pods(context.statefulset, known_dependencies(_get_manifest(context)))
+        return [check for check in checks if check["item"] not in absent]
     reports = context.journal.get(RestoreRun).reports
     hosts = [context.run.hosts[url] for url in context.running if url in context.run.hosts]
     return [{"item": host, **(reports[host]["server"] or {"msg": reports[host]["error"]})} for host in hosts]

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..common import backup_steps, canary_steps, end_steps, prompts, redundancy_steps
 from ..engine.step import BaseStep, OnHosts, Prompt, Work
-from . import data_steps, escrow_steps, host_steps, preflight_steps, succession, verify_steps
+from . import data_steps, escrow_steps, host_steps, pod_steps, preflight_steps, succession, verify_steps
 
 TITLES = {
     1: "Choose the snapshot",
@@ -69,11 +69,13 @@ class Step(BaseStep):
         OnHosts("Stop the other nodes, which are empty", host_steps.request_stop, host_steps.intend_stop),
     )
     INITIALIZE = Work(3, data_steps.initialize)
+    GATHER_PODS = Work(3, pod_steps.join_in_order)
     SAFETY_SNAPSHOT = Work(3, data_steps.take_safety_snapshot)
 
     RESTORE = Work(4, data_steps.restore)
 
     RESTART = Work(5, host_steps.note_restart, OnHosts("Restart the nodes", host_steps.request_restart))
+    JOIN_PODS = Work(5, pod_steps.join_in_order)
     JOIN = Work(5, verify_steps.join)
 
     READ_JOIN_LOGS = Work(
