@@ -5,21 +5,27 @@
 
 from __future__ import annotations
 
+import os
 import secrets
 import tempfile
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 from integration.conftest import ansible, lab
-from lab.kubernetes import Kubernetes
+from lab.kubernetes import Kubernetes, KubernetesClient, attach
 
 __all__ = ["ansible", "lab"]
 
 
 @pytest.fixture(scope="session")
-def kubernetes() -> Iterator[Kubernetes]:
-    """A cluster with one node."""
+def kubernetes() -> Iterator[KubernetesClient]:
+    """A cluster with one node: the one that is held in LAB_KUBERNETES, or else a new one."""
+    if held := os.environ.get("LAB_KUBERNETES"):
+        with closing(attach(Path(held))) as client:
+            yield client
+        return
     # pytest's directories are too long for the path of containerd's socket.
     with (
         tempfile.TemporaryDirectory(prefix="custodes-k8s-") as directory,

@@ -31,9 +31,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content i
     SITE_ENTRY_POINTS,
 )
 
-from .binaries import OPENBAO, Downloaded, Program, binary, vault_binary
+from .binaries import OPENBAO, Program, binary, vault_binary
 from .debian import debian_program
-from .kubernetes import KUBECTL
+from .kubernetes import HELM, KUBECTL
 
 ROOT = Path(__file__).resolve().parents[2]
 COLLECTION = "custodes.security_dr."
@@ -45,12 +45,6 @@ _SEPARATORS = {"|", "||", "&&", ";", "&"}
 _SUBCOMMAND = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 
-HELM = Downloaded(
-    "helm",
-    "Helm",
-    "kubernetes-helm=4.2.0=h519d9b9_0",
-    "8101057a541c4e16ef20c83f0f4422ee36b4675219a3284125c28af66bec03ba",
-)
 # `make test` does not download these programs.
 EXTRA_PROGRAMS = {program.name: program for program in (KUBECTL, HELM)}
 _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")

@@ -23,7 +23,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO
 
-from .binaries import Downloaded, binary
+from .binaries import Downloaded, binary, conda_python
 from .debian import debian_program
 from .pki import Authority
 from .processes import LabError, Server, free_port, wait_for
@@ -74,26 +74,100 @@ cni = {{ bin_dir = "{plugins}", conf_dir = "{directory}" }}
 """
 
 
-class Node:
-    """One node. `connect` creates its network, and `join` starts the kubelet.
+class NodeClient:
+    """The images of a node, which another process may have started.
 
     Attributes:
         host_address: address of this machine, as the node and its pods reach it.
     """
 
+    def __init__(self, directory: Path, host_address: str) -> None:
+        self.directory, self.host_address = directory, host_address
+        ctr = debian_program("containerd", "containerd").with_name("ctr")
+        self._ctr = [str(ctr), f"--address={directory}/containerd.sock", "--namespace=k8s.io"]
+
+    def import_programs(self, name: str, programs: Mapping[str, Path]) -> None:
+        """Create an image with BusyBox, like Alpine Linux, and with these programs relative to /bin, unless it exists."""
+        if self._has_image(name):
+            return
+        busybox = debian_program("busybox-static", "busybox", "bin")
+        with tempfile.TemporaryFile() as layer:
+            with tarfile.open(fileobj=layer, mode="w", dereference=True) as archive:
+                temp = tarfile.TarInfo("tmp")
+                temp.type, temp.mode = tarfile.DIRTYPE, 0o1777
+                archive.addfile(temp)
+                # A position-independent program needs the loader even if it has no libraries.
+                archive.add("/lib64/ld-linux-x86-64.so.2")
+                for program, path in {"busybox": busybox, **programs}.items():
+                    archive.add(path, Path("/bin", program))
+                    libraries = subprocess.run(["ldd", path], capture_output=True, text=True, check=False).stdout
+                    for library in re.findall(r"=> (/\S+)", libraries):
+                        archive.add(library)
+                for applet in set(run(str(busybox), "--list").split()) - {"busybox"}:
+                    link = tarfile.TarInfo(f"bin/{applet}")
+                    link.type, link.linkname = tarfile.SYMTYPE, "busybox"
+                    archive.addfile(link)
+            self.import_image(name, layer)
+
+    def import_official_python(self, name: str) -> None:
+        """Simulate an official image, such as ``python:3.13-slim``: that Python with only its standard library."""
+        if self._has_image(name):
+            return
+        [version] = re.findall(r":(3\.\d+)", name)
+        prefix = conda_python(version)
+        python, stdlib = prefix / "bin/python3", prefix / f"lib/python{version}"
+        linked = run("ldd", str(python), *map(str, stdlib.glob("lib-dynload/*.so")))
+        libraries = {os.path.normpath(path) for path in re.findall(r"(/\S+) \(0x", linked)}
+        with tempfile.TemporaryFile() as layer:
+            with tarfile.open(fileobj=layer, mode="w", dereference=True) as archive:
+                for path in (str(python), str(stdlib), *libraries):
+                    archive.add(path, path.replace(str(prefix), "/usr/local"), filter=_without_packages)
+            self.import_image(name, layer)
+
+    def import_image(self, name: str, layer: BinaryIO) -> None:
+        """Create an image from an uncompressed tar archive of its file system. Pods must not try to pull it."""
+        layer.seek(0)
+        digest = hashlib.sha256(layer.read()).hexdigest()
+        config = {
+            "architecture": "amd64",
+            "os": "linux",
+            "config": {"Cmd": ["sleep", "86400"], "Env": ["PATH=/usr/local/bin:/usr/bin:/bin"]},
+            "rootfs": {"type": "layers", "diff_ids": [f"sha256:{digest}"]},
+        }
+        manifest = [{"Config": "config.json", "RepoTags": [_tagged(name)], "Layers": ["layer.tar"]}]
+        with tempfile.NamedTemporaryFile() as file:
+            # The format of `docker save`.
+            with tarfile.open(fileobj=file, mode="w") as archive:
+                documents = {"config.json": config, "manifest.json": manifest}
+                members = {key: io.BytesIO(json.dumps(value).encode()) for key, value in documents.items()}
+                for member, content in {**members, "layer.tar": layer}.items():
+                    info = tarfile.TarInfo(member)
+                    info.size = content.seek(0, os.SEEK_END)
+                    content.seek(0)
+                    archive.addfile(info, content)
+            file.flush()
+            run(*self._ctr, "images", "import", file.name)
+
+    def _has_image(self, name: str) -> bool:
+        images = run(*self._ctr, "images", "list", "--quiet").split()
+        return any(f"/{image}".endswith(f"/{_tagged(name)}") for image in images)
+
+
+class Node(NodeClient):
+    """One node. `connect` creates its network, and `join` starts the kubelet."""
+
     def __init__(self, directory: Path, authority: Authority) -> None:
         if os.geteuid() != 0:
             raise LabError("Cannot start a Kubernetes node: a kubelet needs root. Run: sudo make kubernetes")
-        self.directory = directory
         # No other lab has this number.
         number = free_port() % 16384
         self._device = f"custodes{number}"
         first = ipaddress.ip_address("198.18.0.0") + 4 * number
-        self.host_address, address = str(first + 1), str(first + 2)
+        super().__init__(directory, str(first + 1))
+        address = str(first + 2)
         containerd = debian_program("containerd", "containerd")
         runc = debian_program("runc", "runc", "usr/sbin")
         plugins = debian_program("containernetworking-plugins", "bridge", "usr/lib/cni").parent
-        self._ctr = [str(containerd.with_name("ctr")), f"--address={directory}/containerd.sock", "--namespace=k8s.io"]
         certificate, key = authority.issue("kubelet", [address])
         kubelet = {
             "apiVersion": "kubelet.config.k8s.io/v1beta1",
@@ -108,6 +182,8 @@ class Node:
             "resolvConf": "",
             "cgroupsPerQOS": False,
             "enforceNodeAllocatable": [],
+            # No registry could replace an image that the kubelet deletes.
+            "imageGCHighThresholdPercent": 100,
             "failSwapOn": False,
             "oomScoreAdj": 0,
             "volumePluginDir": "/var/lib/volume-plugins",
@@ -168,55 +244,16 @@ class Node:
 
         wait_for("the processes of the pods have ended", remove_groups)
 
-    def import_programs(self, name: str, programs: Mapping[str, Path]) -> None:
-        """Create an image with BusyBox, like Alpine Linux, and with these programs in /bin, unless it exists."""
-        if f"/{name}:latest" in run(*self._ctr, "images", "list", "--quiet"):
-            return
-        busybox = debian_program("busybox-static", "busybox", "bin")
-        with tempfile.TemporaryFile() as layer:
-            with tarfile.open(fileobj=layer, mode="w", dereference=True) as archive:
-                temp = tarfile.TarInfo("tmp")
-                temp.type, temp.mode = tarfile.DIRTYPE, 0o1777
-                archive.addfile(temp)
-                # A position-independent program needs the loader even if it has no libraries.
-                archive.add("/lib64/ld-linux-x86-64.so.2")
-                for program, path in {"busybox": busybox, **programs}.items():
-                    archive.add(path, f"bin/{program}")
-                    libraries = subprocess.run(["ldd", path], capture_output=True, text=True, check=False).stdout
-                    for library in re.findall(r"=> (/\S+)", libraries):
-                        archive.add(library)
-                for applet in set(run(str(busybox), "--list").split()) - {"busybox"}:
-                    link = tarfile.TarInfo(f"bin/{applet}")
-                    link.type, link.linkname = tarfile.SYMTYPE, "busybox"
-                    archive.addfile(link)
-            self.import_image(name, layer)
-
-    def import_image(self, name: str, layer: BinaryIO) -> None:
-        """Create an image from an uncompressed tar archive of its file system. Pods need ``imagePullPolicy: Never``."""
-        layer.seek(0)
-        digest = hashlib.sha256(layer.read()).hexdigest()
-        config = {
-            "architecture": "amd64",
-            "os": "linux",
-            "config": {"Cmd": ["sleep", "86400"], "Env": ["PATH=/usr/local/bin:/usr/bin:/bin"]},
-            "rootfs": {"type": "layers", "diff_ids": [f"sha256:{digest}"]},
-        }
-        manifest = [{"Config": "config.json", "RepoTags": [f"{name}:latest"], "Layers": ["layer.tar"]}]
-        with tempfile.NamedTemporaryFile() as file:
-            # The format of `docker save`.
-            with tarfile.open(fileobj=file, mode="w") as archive:
-                documents = {"config.json": config, "manifest.json": manifest}
-                members = {key: io.BytesIO(json.dumps(value).encode()) for key, value in documents.items()}
-                for member, content in {**members, "layer.tar": layer}.items():
-                    info = tarfile.TarInfo(member)
-                    info.size = content.seek(0, os.SEEK_END)
-                    content.seek(0)
-                    archive.addfile(info, content)
-            file.flush()
-            run(*self._ctr, "images", "import", file.name)
-
     def _has_network_namespace(self) -> bool:
         return Path(f"/proc/{self.server.pid}/ns/net").readlink() != Path("/proc/self/ns/net").readlink()
+
+
+def _tagged(image: str) -> str:
+    return image if ":" in image else f"{image}:latest"
+
+
+def _without_packages(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
+    return None if entry.name.endswith("/site-packages") else entry
 
 
 def run(*command: str, stdin: str | None = None) -> str:

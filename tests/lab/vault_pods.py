@@ -1,10 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Vault or OpenBao in pods, with the settings that matter from their Helm charts.
+"""Vault or OpenBao in pods, from the chart in ``chart``, which has the settings that matter from their Helm charts.
 
 These are: `api_addr` is the IP address of the pod, which is not in the certificate. The node IDs are random. The image
-has no Python, and the server is not root.
+has no Python, and the server is neither root nor PID 1. A sealed pod is not ready.
 """
 
 from __future__ import annotations
@@ -12,19 +12,25 @@ from __future__ import annotations
 import base64
 import json
 import secrets
+import time
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 from .binaries import Server
-from .kubernetes import Kubernetes
+from .cloud import Moto
+from .kubernetes import KubernetesClient
 from .pki import Authority
 from .processes import LabError, wait_for
 
 PODS = ("vault-0", "vault-1", "vault-2")
+CHART = Path(__file__).with_name("chart")
 
 
 class VaultPods:
-    """The StatefulSet `vault` with three pods, and the Service `vault`.
+    """The release and StatefulSet `vault` with three pods, and the Services `vault` and `vault-active`.
+
+    The seal is Shamir, or `awskms` at `kms`, or else `static`, which only OpenBao has.
 
     Attributes:
         ca_file: the CA of the certificate, which is for ``*.vault-internal`` and ``vault.NAMESPACE.svc``.
@@ -33,95 +39,82 @@ class VaultPods:
     """
 
     def __init__(
-        self, kubernetes: Kubernetes, namespace: str, directory: Path, server: Server, *, shamir: bool = False
+        self,
+        kubernetes: KubernetesClient,
+        namespace: str,
+        directory: Path,
+        server: Server,
+        *,
+        shamir: bool = False,
+        kms: Moto | None = None,
+        tls: bool = True,
+        retry_join: bool = True,
     ) -> None:
-        self.kubernetes, self.namespace, self.shamir = kubernetes, namespace, shamir
+        self.kubernetes, self.namespace, self.shamir, self.retry_join = kubernetes, namespace, shamir, retry_join
         self.root_token = ""
         self.keys: list[str] = []
-        self._image = f"lab/{server.product.lower()}"
-        kubernetes.node.import_programs(self._image, {"vault": server.path})
+        product = server.product.lower()
+        self._program = "bao" if product == "openbao" else "vault"
+        self._scheme = "https" if tls else "http"
+        self._values: dict[str, Any] = {"product": product, "program": self._program, "scheme": self._scheme}
+        self._secrets: dict[str, dict[str, str]] = {}
+        kubernetes.node.import_programs(f"lab/{product}", {self._program: server.path})
         authority = Authority(directory / "pods")
         self.ca_file = authority.ca_file
-        certificate, key = authority.issue("tls", ["*.vault-internal", f"vault.{namespace}.svc", "127.0.0.1"])
-        join = [
-            {"leader_api_addr": f"https://{pod}.vault-internal:8200", "leader_ca_cert_file": "/config/ca.crt"}
-            for pod in PODS
-        ]
-        tls = {"tls_cert_file": "/config/tls.crt", "tls_key_file": "/config/tls.key"}
-        config: dict[str, Any] = {
-            "disable_mlock": True,
-            "listener": [{"tcp": {"address": "[::]:8200", "cluster_address": "[::]:8201", **tls}}],
-            "storage": {"raft": {"path": "/vault/data", "retry_join": join}},
-        }
-        if not shamir:
-            # Only OpenBao has this seal.
-            seal_key = base64.b64encode(secrets.token_bytes(32)).decode()
-            config["seal"] = [{"static": {"current_key_id": "lab", "current_key": seal_key}}]
-        files = {"tls.crt": certificate, "tls.key": key, "ca.crt": self.ca_file}
-        data = {"config.json": json.dumps(config), **{name: file.read_text() for name, file in files.items()}}
-        core = f"/api/v1/namespaces/{namespace}"
-        kubernetes.create(f"{core}/secrets", "vault", stringData=data)
-        service = {"selector": {"app": "vault"}, "ports": [{"port": 8200}], "publishNotReadyAddresses": True}
-        kubernetes.create(f"{core}/services", "vault-internal", spec={**service, "clusterIP": "None"})
-        kubernetes.create(f"{core}/services", "vault", spec=service)
+        if tls:
+            services = [f"{name}.{namespace}.svc" for name in ("vault", "vault-active")]
+            certificate, key = authority.issue("tls", ["*.vault-internal", *services, "127.0.0.1"])
+            files = {"tls.crt": certificate, "tls.key": key, "ca.crt": self.ca_file}
+            self._secrets["vault-tls"] = {name: file.read_text() for name, file in files.items()}
+        if kms:
+            options = {"region": kms.region, "endpoint": kms.endpoint, "kms_key_id": kms.key_id}
+            self._values["seal"] = {"awskms": options}
+            self._secrets["vault-seal"] = {"AWS_ACCESS_KEY_ID": kms.access_key, "AWS_SECRET_ACCESS_KEY": kms.secret_key}
+        elif not shamir:
+            self._values["seal"] = {"static": {"current_key_id": "lab", "current_key": "env://SEAL_KEY"}}
+            self._secrets["vault-seal"] = {"SEAL_KEY": base64.b64encode(secrets.token_bytes(32)).decode()}
+        self._values["sealVariables"] = list(self._secrets.get("vault-seal", ()))
+        self.create_secrets()
+
+    def create_secrets(self) -> None:
+        """Create the Secrets for TLS and the seal, which are not part of the release."""
+        for name, data in self._secrets.items():
+            self.kubernetes.create(f"/api/v1/namespaces/{self.namespace}/secrets", name, stringData=data)
 
     def kubectl(self, *arguments: str, stdin: str | None = None) -> str:
         """Run kubectl in the namespace."""
         return self.kubernetes.kubectl(f"--namespace={self.namespace}", *arguments, stdin=stdin)
 
     def install(self, policy: str = "Parallel") -> None:
-        """Create the StatefulSet with new volumes. If pods start in parallel, wait until they respond."""
-        fields = {"POD_IP": "status.podIP", "POD": "metadata.name"}
-        values = {
-            "VAULT_ADDR": "https://127.0.0.1:8200",
-            "VAULT_CACERT": "/config/ca.crt",
-            "VAULT_API_ADDR": "https://$(POD_IP):8200",
-            "VAULT_CLUSTER_ADDR": "https://$(POD).vault-internal:8201",
-            "HOME": "/tmp",
-        }
-        container = {
-            "name": "vault",
-            "image": self._image,
-            "imagePullPolicy": "Never",
-            "command": ["vault", "server", "-config=/config/config.json"],
-            "env": [
-                *({"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}} for name, path in fields.items()),
-                *({"name": name, "value": value} for name, value in values.items()),
-            ],
-            "volumeMounts": [{"name": "data", "mountPath": "/vault/data"}, {"name": "config", "mountPath": "/config"}],
-        }
-        pod = {
-            "containers": [container],
-            "terminationGracePeriodSeconds": 10,
-            "enableServiceLinks": False,
-            "securityContext": {"runAsUser": 100, "runAsGroup": 1000, "fsGroup": 1000},
-            "volumes": [{"name": "config", "secret": {"secretName": "vault"}}],
-        }
-        claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-        spec = {
-            "replicas": len(PODS),
-            "serviceName": "vault-internal",
-            "podManagementPolicy": policy,
-            "updateStrategy": {"type": "OnDelete"},
-            "selector": {"matchLabels": {"app": "vault"}},
-            "template": {"metadata": {"labels": {"app": "vault"}}, "spec": pod},
-            "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
-        }
+        """Install the release with new volumes, and wait until the pods that Kubernetes starts respond."""
+        values = json.dumps({**self._values, "podManagementPolicy": policy, "retryJoin": self.retry_join})
         self.kubernetes.create_volumes(len(PODS))
-        self.kubernetes.create(f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets", "vault", spec=spec)
-        if policy == "Parallel":
-            self.wait_running()
+        self.kubernetes.helm("install", "vault", str(CHART), "-n", self.namespace, "--values=-", stdin=values)
+        self.wait_running(*(PODS if policy == "Parallel" else PODS[:1]))
 
     def initialize(self) -> None:
-        """Initialize the cluster, unseal it, and wait until all pods are voters."""
+        """Initialize the cluster, join and unseal its pods, and wait until all are voters."""
         kind = "key" if self.shamir else "recovery"
         keys = json.loads(self.vault("operator", "init", "-format=json", f"-{kind}-shares=2", f"-{kind}-threshold=2"))
         self.root_token, self.keys = keys["root_token"], keys["unseal_keys_b64" if self.shamir else "recovery_keys_b64"]
-        for pod in PODS if self.shamir else ():
-            wait_for(f"{pod} has joined", lambda pod=pod: self.status(pod).get("initialized", False), 120)  # type: ignore[misc]
+        self._unseal(PODS[0])
+        _wait_for("a leader", lambda: self.count_voters() > 0, 120)
+        for pod in PODS[1:]:
+            if not self.retry_join:
+                self._join(pod)
+            self._unseal(pod)
+        _wait_for("three voters", lambda: self.count_voters() == len(PODS), 180)
+
+    def _join(self, pod: str) -> None:
+        self.wait_running(pod)
+        options = ["-leader-ca-cert=@/tls/ca.crt"] if self._scheme == "https" else []
+        self.vault("operator", "raft", "join", *options, f"{self._scheme}://{PODS[0]}.vault-internal:8200", pod=pod)
+
+    def _unseal(self, pod: str) -> None:
+        if self.shamir:
+            _wait_for(f"{pod} has joined", lambda: self.status(pod).get("initialized", False), 120)
             for key in self.keys:
                 self.vault("write", "sys/unseal", "key=-", pod=pod, stdin=key)
-        wait_for("three voters", lambda: self.count_voters() == len(PODS), 180)
 
     def lose(self, *pods: str) -> None:
         """Delete pods with their volumes. Kubernetes recreates them, and they are pending until there are volumes."""
@@ -129,26 +122,28 @@ class VaultPods:
         self.kubectl("delete", "--grace-period=1", *(f"pod/{pod}" for pod in pods))
 
     def uninstall(self) -> None:
-        """Delete the StatefulSet, its pods and their volumes."""
+        """Delete the release, its pods and their volumes."""
         self.kubectl("delete", "statefulset/vault", "--cascade=foreground")
+        self.kubernetes.helm("uninstall", "vault", "-n", self.namespace)
         self.kubectl("delete", "pvc", "--all")
 
-    def wait_running(self) -> None:
-        """Wait until the server responds in every pod."""
-        for pod in PODS:
-            wait_for(f"{pod} responds", lambda pod=pod: bool(self.status(pod)), 180)  # type: ignore[misc]
+    def wait_running(self, *pods: str) -> None:
+        """Wait until the server responds in these pods, or in every pod."""
+        for pod in pods or PODS:
+            _wait_for(f"{pod} responds", lambda pod=pod: bool(self.status(pod)), 180)  # type: ignore[misc]
 
     def vault(self, *arguments: str, pod: str = PODS[0], stdin: str = "") -> str:
         """Run the command line client in a pod, with the root token. Raises LabError."""
-        script = 'read -r VAULT_TOKEN; export VAULT_TOKEN; exec vault "$@"'
+        script = f'read -r VAULT_TOKEN; export VAULT_TOKEN; exec {self._program} "$@"'
         return self.kubectl(
             "exec", "-i", pod, "--", "sh", "-c", script, "sh", *arguments, stdin=f"{self.root_token}\n{stdin}"
         )
 
     def status(self, pod: str) -> dict[str, Any]:
         """Return the seal status, or an empty dict if the server does not respond."""
+        script = f"{self._program} status -format=json || true"
         try:
-            return dict(json.loads(self.kubectl("exec", pod, "--", "sh", "-c", "vault status -format=json || true")))
+            return dict(json.loads(self.kubectl("exec", pod, "--", "sh", "-c", script)))
         except (LabError, ValueError):
             return {}
 
@@ -159,3 +154,15 @@ class VaultPods:
         except LabError:
             return 0
         return sum(server["voter"] for server in peers["data"]["config"]["servers"])
+
+
+def _wait_for(what: str, condition: Callable[[], bool], timeout: float) -> None:
+    """Poll slowly, because each attempt starts kubectl and the server's program."""
+
+    def check() -> bool:
+        if condition():
+            return True
+        time.sleep(2)
+        return False
+
+    wait_for(what, check, timeout)
