@@ -81,6 +81,12 @@ class Site:
         finished = self.playbook(str(file)).run(timeout=900, shares={"user_input": " ".join(self.pods.keys)})
         assert finished.rc == 0, finished.output
 
+    def start_in_parallel(self) -> None:
+        spec = json.loads(self.pods.kubectl("get", "statefulset/vault", "--output=json"))["spec"]
+        self.pods.kubectl("delete", "statefulset/vault", "--cascade=orphan")
+        path = f"/apis/apps/v1/namespaces/{self.pods.namespace}/statefulsets"
+        self.pods.kubernetes.create(path, "vault", spec={**spec, "podManagementPolicy": "Parallel"})
+
     def uids(self) -> set[str]:
         return set(self.pods.kubectl("get", "pods", "--output=jsonpath={.items[*].metadata.uid}").split())
 
@@ -100,16 +106,24 @@ def test_recovers_from_a_total_loss_and_then_from_a_lost_quorum(
     site.run("snapshot_vault")
     site.write("after the snapshot")
 
+    old_volume = pods.kubectl("get", "pvc/data-vault-1", "--output=jsonpath={.spec.volumeName}")
     pods.uninstall()
-    pods.install()
-    site.run("recover_vault", "--check")
+    # The next claim of vault-1 gets the old data, which no preflight can know.
+    kubernetes.request("PATCH", f"/api/v1/persistentvolumes/{old_volume}", {"spec": {"claimRef": {"uid": None}}})
+    pods.install("OrderedReady")
+    assert "Kubernetes starts it when the previous pods are ready" in site.run("recover_vault", "--check").output
     assert not pods.status("vault-0")["initialized"]
     assert pods.kubectl("get", "leases", "--output=name") == ""
+    site.run("recover_vault", fails="Cannot join the pod vault-1")
+    assert pods.status("vault-1")["sealed"] is shamir
+    pods.lose("vault-1")
     record = site.run("recover_vault").record
     assert (record["status"], record["redundant"]) == ("recovered", True)
     assert [check["result"] for check in record["checks"] if check["name"] == "free space on every node"] == ["passed"]
     assert site.read() == {"before the snapshot"}
 
+    site.run("recover_vault_quorum", fails="Change the policy to Parallel")
+    site.start_in_parallel()
     site.write("before the loss of the quorum")
     wait_for("every pod has the write", lambda: len({pods.status(pod)["raft_applied_index"] for pod in PODS}) == 1)
     kubernetes.create_volumes(2)
@@ -192,8 +206,9 @@ def test_replaces_the_data_of_running_pods_and_refuses_what_would_get_stuck(
     site.run("recover_vault_quorum", fails="are not lost: the StatefulSet vault is scaled down to 1")
 
     pods.uninstall()
-    pods.install("OrderedReady")
-    site.run("recover_vault", fails="its podManagementPolicy is OrderedReady")
+    pods.install()
+    site.run("recover_vault")
+    assert site.read() == {"before the snapshot"}
     rules = [{**rule, "verbs": [verb for verb in rule["verbs"] if verb != "delete"]} for rule in ROLE["rules"]]
     reader = kubernetes.create_account(namespace, "reader", [{**ROLE, "rules": rules}])
     site.env["KUBECONFIG"] = str(kubernetes.write_kubeconfig("reader", reader))

@@ -35,8 +35,8 @@ def find_absent(context: Context) -> list[str]:
     absent = []
     for url in context.nodes[1:]:
         phase = statefulset.read_phase(statefulset.find_pod(url))
-        is_starting = phase == "Pending" and url in context.state.get("unchecked_pods", ())
-        if phase == NOT_CREATED or is_starting:
+        is_new = url in context.state.get("unchecked_pods", ())
+        if phase == NOT_CREATED or (is_new and not _responds(context, url)):
             absent.append(url)
     return absent
 
@@ -91,6 +91,10 @@ def join_in_order(context: Context) -> None:
 
 def _starts_in_order(context: Context) -> bool:
     return bool(context.run.kubernetes) and context.statefulset.starts_in_order
+
+
+def _responds(context: Context, url: str) -> bool:
+    return read_health(context.pollers([url])[0]).reachable
 
 
 def _join_with_shares(context: Context, url: str, leader: str) -> None:
