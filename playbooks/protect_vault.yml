@@ -32,7 +32,9 @@
   vars:
     # localhost inherits the variables of the group `all`.
     __vault_protect_sites: "{{ hostvars['localhost'].__vault_sites | default({}) }}"
-    __vault_protect_groups: "{{ [] if hostvars['localhost'].vault_recovery_kubernetes | default({}) else ['vault', 'vault_site_b'] | select('in', groups) }}"
+    __vault_protect_groups: >-
+      {{ [] if hostvars['localhost'].vault_kubernetes | default('') or hostvars['localhost'].vault_recovery_kubernetes | default({})
+      else ['vault', 'vault_site_b'] | select('in', groups) }}
     __vault_protect_hosts:
       nodes: "{{ __vault_protect_groups | map('extract', groups) | flatten }}"
       agents: >-

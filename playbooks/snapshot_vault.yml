@@ -6,7 +6,7 @@
 # vault_snapshot_nodes  API addresses of the nodes. Default: vault_api_addr of the hosts in the inventory group `vault`, or in the active site.
 #   Without an inventory: VAULT_ADDR.
 # vault_snapshot_ca_cert  PEM file with the CA certificates of the nodes. Default: VAULT_CACERT.
-# vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve  Same as for recover_vault.
+# vault_kubernetes, vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve  Same as for recover_vault.
 # vault_snapshot_auth  Authentication options for the Vault modules, such as auth_method, role_id and secret_id. Default:
 #   VAULT_TOKEN or ~/.vault-token. The token needs only `read` on sys/storage/raft/snapshot.
 # vault_snapshot_dest  Output file or directory on the controller. A missing directory must end with a slash.
@@ -51,7 +51,7 @@
         {{ lookup('custodes.security_dr._vault_default', 'cert_auth_private_key') | custodes.security_dr.controller_path | default(omit, true) }}
       tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
       resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
-      kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr.controller_kubeconfig | default(omit, true) }}"
+      kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr._pods(vault_kubernetes | default('')) | default(omit, true) }}"
     __vault_snapshot_options: >-
       {{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({}) | custodes.security_dr.controller_connection(environment=false)) }}
   module_defaults:
@@ -64,7 +64,7 @@
       module_defaults:
         group/custodes.security_dr.vault: {}
       register: __vault_snapshot_pods
-      when: vault_recovery_kubernetes | default({}) | length > 0
+      when: vault_recovery_kubernetes | default({}) | custodes.security_dr._pods(vault_kubernetes | default('')) | length > 0
 
     - name: Read the state of every node
       custodes.security_dr.vault_cluster_info:

@@ -33,7 +33,9 @@ class ActionModule(Action):
         problems = find_problems(map(str, variables["ansible_inventory_sources"]))
         for problem in problems:
             Display().warning(problem)
-        names_nodes = "vault_recovery_nodes" in variables or "vault_recovery_kubernetes" in variables
+        names_nodes = any(
+            name in variables for name in ("vault_recovery_nodes", "vault_recovery_kubernetes", "vault_kubernetes")
+        )
         selection = Selection(
             hosts=set(variables["ansible_play_hosts_all"]),
             match=self._match,

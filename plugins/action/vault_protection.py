@@ -15,12 +15,10 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
-from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.template import Templar
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
-from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import History
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import VAULT_CA
@@ -39,7 +37,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option, read_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import (
+    LONG,
+    SHORT,
+    find_route,
+    select_pods,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, as_template
@@ -164,9 +167,11 @@ class SiteReader:
 
     def read_settings(self, nodes: list[str]) -> dict[str, Any]:
         """Return the variables of the cluster. They may belong to the group all, or only to the group vault."""
-        names = (*SETTINGS, "vault_key_shares", "vault_protect_vault", "vault_recovery_kubernetes")
+        names = (*SETTINGS, "vault_key_shares", "vault_protect_vault", LONG, SHORT)
         names += tuple(f"vault_recovery_{name}" for name in ("ca_cert", "tls_server_name", "resolve"))
         settings = {key: one for host in ("localhost", *nodes[:1]) for key, one in self._read(host, names).items()}
+        if pods := select_pods(settings.get(LONG), settings.pop(SHORT, None)):
+            settings[LONG] = pods
         if "vault_key_shares" in settings:
             settings.setdefault("vault_protect_key_shares", settings.pop("vault_key_shares"))
         # Its value may refer to secrets that the user passes only to the playbooks of the escrow.
@@ -281,15 +286,10 @@ def _read_admin(settings: Mapping[str, Any], nodes: list[Host]) -> dict[str, Any
         )
     options = controller_connection(options, environment=False)
     if options.get("kubernetes"):
-        spec = {"kubernetes": CONNECTION_SPEC["kubernetes"]}
-        checked = ArgumentSpecValidator(spec).validate({"kubernetes": controller_kubeconfig(options["kubernetes"])})
-        if checked.error_messages:
-            raise ProtectionError(f"Cannot use vault_recovery_kubernetes: {'; '.join(checked.error_messages)}.")
-        pods = open_statefulset(checked.validated_parameters["kubernetes"])
-        return {**options, "kubernetes": pods.options, "url": next(iter(pods.urls.values()))}
+        return {**options, **find_route({**options, "kubernetes": select_pods(options["kubernetes"])})}
     if not nodes:
         raise ProtectionError(
-            "The inventory group vault has no hosts. Select the inventory with -i, or set vault_recovery_kubernetes."
+            "The inventory group vault has no hosts. Select the inventory with -i, or set vault_kubernetes."
         )
     return {**options, "url": options.get("url") or nodes[0].configured_address}
 

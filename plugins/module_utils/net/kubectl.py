@@ -62,12 +62,18 @@ class Kubectl:
         return ["kubectl", *(f"--{name}={value}" for name, value in options.items() if value), *arguments]
 
     def run(
-        self, *arguments: str, stdin: str = "", output: Optional[IO[bytes]] = None, timeout: float = REQUEST_TIMEOUT
+        self,
+        *arguments: str,
+        stdin: str = "",
+        output: Optional[IO[bytes]] = None,
+        timeout: float = REQUEST_TIMEOUT,
+        is_secret: bool = False,
     ) -> str:
         """Return the output of a command, or write it to the file `output`. Raises KubectlError.
 
         The file may use half of the free space. The timeout, in seconds, applies to the process. With
-        --request-timeout, kubectl in a pod would ignore the service account of that pod.
+        --request-timeout, kubectl in a pod would ignore the service account of that pod. If `is_secret`, an error
+        does not quote the output.
         """
         command = self.command(*arguments)
         try:
@@ -90,13 +96,14 @@ class Kubectl:
         except OSError as error:
             raise self.make_error(arguments, str(error)) from None
         if result.returncode != 0:
-            text = (result.stderr + (result.stdout or b"")[-200:]).decode(errors="replace")
+            tail = b"" if is_secret else (result.stdout or b"")[-200:]
+            text = (result.stderr + tail).decode(errors="replace")
             raise self.make_error(arguments, text or f"exit code {result.returncode}")
         return (result.stdout or b"").decode(errors="replace")
 
     def get(self, *arguments: str, schema: Any) -> Any:
         """Return the result of ``kubectl get``, or None if the object does not exist. Raises KubectlError."""
-        text = self.run("get", *arguments, "--ignore-not-found", "--output=json")
+        text = self.run("get", *arguments, "--ignore-not-found", "--output=json", is_secret=True)
         try:
             return load_json(text, schema, max_bytes=2**24) if text.strip() else None
         except DataError as error:

@@ -8,7 +8,7 @@ __vault_quorum_options: >-
     'quorum_wait_timeout': vault_quorum_wait_timeout,
     'directory': vault_quorum_directory,
     'ca_cert': vault_recovery_ca_cert | default(lookup('custodes.security_dr._vault_default', 'ca_cert'), true),
-    'kubernetes': vault_recovery_kubernetes | default(none),
+    'kubernetes': vault_recovery_kubernetes | default({}) | custodes.security_dr._pods(vault_kubernetes | default('')) or none,
     'tls_server_name': vault_recovery_tls_server_name | default(none),
     'resolve': vault_recovery_resolve | default(none),
     'namespace': vault_recovery_namespace | default(none),

@@ -11,7 +11,7 @@ __vault_recovery_typed: >-
   } }}
 __vault_recovery_variables:
   nodes: "{{ vault_recovery_nodes }}"
-  kubernetes: "{{ vault_recovery_kubernetes }}"
+  kubernetes: "{{ vault_recovery_kubernetes | custodes.security_dr._pods(vault_kubernetes | default('')) }}"
   tls_server_name: "{{ vault_recovery_tls_server_name }}"
   resolve: "{{ vault_recovery_resolve }}"
   ca_cert: "{{ vault_recovery_ca_cert }}"
