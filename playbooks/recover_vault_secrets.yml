@@ -140,7 +140,7 @@
         msg: "{{ [heading] + snapshot.warnings + snapshot.rejected + __vault_secrets_comparison.table + [files] }}"
       vars:
         snapshot: "{{ __vault_secrets_comparison.snapshot }}"
-        heading: "The live cluster {{ __vault_secrets_comparison.cluster.name }}, compared with {{ snapshot.name }}:"
+        heading: "The live cluster {{ __vault_secrets_comparison.cluster.name }}, compared with {{ snapshot.replay.recovered_to | default(snapshot.name) }}:"
         files: >-
           All differences are in {{ __vault_secrets_directory }}/comparison.html, and on {{ __vault_secrets_place }} in
           {{ __vault_secrets_files }}/comparison.json.

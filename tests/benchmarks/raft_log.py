@@ -34,7 +34,7 @@ from lab.playbook import make_origin
 from lab.raft_log import Agents, create_store, create_writer, list_lost, list_segments, prepare, recover
 from lab.writer import Writer
 
-RPO, RATE, CLIENTS, PAIRS, DAY = 10, 200, 8, 3, 86400
+RPO, RATE, CLIENTS, PAIRS, DAY = 10, 200, 8, 11, 86400
 REPLAY = r"""
 import os, sys
 from pathlib import Path
@@ -192,7 +192,7 @@ def measure():
         with start_archived(lab, "busy", 3) as (origin, agents, traffic):
             yield from measure_service(origin, agents, options.seconds)
             yield from traffic.extrapolate("at that rate", options.seconds)
-            yield from measure_writes(origin, agents, options.seconds / PAIRS)
+            yield from measure_writes(origin, agents, RPO / 2)
         yield from measure_replay(options.mebibytes, options.entries)
         if idle:
             yield from idle.result()

@@ -75,4 +75,6 @@ def _check_log(estate: Estate, label: str, log: Log) -> Iterator[Finding]:
 def _doubt_proof(estate: Estate, log: Log) -> Unknown | None:
     if estate.now - log.proven_at <= MAX_PROOF_AGE:
         return None
+    if not log.proven_at:
+        return Unknown("The log archive has no proof yet. A new chain proves itself about a minute after it begins.")
     return Unknown(f"The log archive has passed no proof in the last {format_age(MAX_PROOF_AGE)}.")

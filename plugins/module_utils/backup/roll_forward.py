@@ -67,7 +67,10 @@ def roll_forward(found: FetchResult, stores: Sequence[Store], goal: Goal) -> Fet
     with _note_failure("Cannot read the archived log", notes.append):
         result = _reuse(found, goal) or _use_best(found, list_offers(found, stores, until, notes.append), goal, notes)
     if until and result.replay and until - result.moment.timestamp() >= 1:
-        notes.append(f"The usable log ends at {result.replay['recovered_to']}, before the requested time.")
+        note = f"The usable log ends at {result.replay['recovered_to']}, before the requested time."
+        if until > datetime.now(timezone.utc).timestamp():
+            note += " That time is in the future, so the replay includes every mistake. Check the time zone."
+        notes.append(note)
     result.log_notes = [escape_line(note[:2000]) for note in dict.fromkeys(notes)]
     result.warnings = [*result.warnings, *result.log_notes]
     return result

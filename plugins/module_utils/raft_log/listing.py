@@ -67,9 +67,9 @@ class LogListing:
         """Return the lines for a terminal."""
         lines = list(self.lines)
         if self.events:
-            lines.append(f"{'TIME':22}{'LAST SECOND BEFORE':22}EVENT")
-            lines += [f"{one['time']}  {one['recover_to']}  {one['description']}" for one in self.events]
-            lines.append("Set vault_recovery_snapshot to the last second before the mistake.")
+            lines.append(f"{'JUST AFTER':22}EVENT")
+            lines += [f"{one['recover_to']}  {one['description']}" for one in self.events]
+            lines.append("For the state before an event, set vault_recovery_snapshot to its time.")
         elif self.span:
             lines.append("No events were found in the log that could be read for that time.")
         return [escape_line(line) for line in lines]

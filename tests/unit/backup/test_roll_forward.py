@@ -261,6 +261,19 @@ def test_the_loss_and_the_lost_window_begin_where_the_replay_ends(cluster, tmp_p
     assert (Timeline(scan).before, Timeline(scan).after) == (cluster.time - 2, cluster.time + 2)
 
 
+@pytest.mark.parametrize(("notes", "is_met"), [([], None), (["A segment is missing."], False)])
+def test_the_outage_before_a_recovery_is_no_proof_of_a_missed_objective(cluster, tmp_path, notes, is_met):
+    now = datetime.fromtimestamp(cluster.time + 600, timezone.utc)
+    journal = Journal.new(tmp_path, [], now)
+    journal.data["snapshot"] = {**cluster.fetch().to_dict(), "log_notes": notes}
+    record = build_record(journal, RunResult("recovered", 900, 10), now)
+    assert (record["rpo_seconds"], record["rpo_met"]) == (600, is_met)
+
+
+def test_a_time_in_the_future_is_named_as_such(cluster):
+    assert "time zone" in cluster.fetch("2999-01-01T00:00:00Z").warnings[0]
+
+
 def test_a_bad_replay_fails_the_restore_test_but_not_its_snapshot(cluster, tmp_path):
     node = NodeOptions(work_directory=str(tmp_path / "work"))
     settings = restore_test.Settings([cluster.store], node, ["canary"], 50, tmp_path / "state", None)

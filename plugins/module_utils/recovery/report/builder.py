@@ -64,6 +64,11 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     rpo = 0.0 if failover.get("stopping") else rpo
     rpo_objective = run_result.rpo_objective
     restored = recovered or journal.restore == "done"
+    rpo_met = None if not restored or rpo is None or rpo_objective is None else rpo <= rpo_objective
+    has_intact_log = "replay" in snapshot and not snapshot.get("log_notes")
+    if has_intact_log and not rpo_met:
+        # An outage is always longer than an objective of seconds, and nothing shows when the last write was accepted.
+        rpo_met = None
     product = data.get("product") or known_product(snapshot.get("manifest") or {}) or VAULT
     steps: list[Step] = data["steps"]
     server = ", ".join(data.get("server_versions") or [])
@@ -95,7 +100,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         "restore": journal.restore,
         "rpo_seconds": None if rpo is None else round(rpo, 3),
         "rpo_objective_seconds": rpo_objective,
-        "rpo_met": None if not restored or rpo is None or rpo_objective is None else rpo <= rpo_objective,
+        "rpo_met": rpo_met,
         "rto_seconds": None if rto is None else round(rto, 3),
         "rto_objective_seconds": run_result.objective,
         "rto_met": rto <= run_result.objective if rto is not None else False if late and not recovered else None,

@@ -108,7 +108,11 @@ def verdict(record: RecoveryRecord, name: str) -> str:
         return "not measured"
     if measured is None:
         return "not known: the clocks differ" if snapshot["taken_at"] else "not known"
-    return "no objective" if record["rpo_objective_seconds"] is None else "not restored"
+    if record["rpo_objective_seconds"] is None:
+        return "no objective"
+    if "replay" in snapshot and record["restore"] == "done":
+        return "not known: the time includes the outage"
+    return "not restored"
 
 
 def _format_measurement(record: RecoveryRecord, name: str) -> str:
@@ -180,7 +184,9 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     rows += [("ACTION REQUIRED", action) for action in actions]
     rows += [("Not checked", subject) for subject in record["postcheck"]["unchecked"]]
     if record["status"] == RECOVERED and snapshot["path"] and not is_lossless(record):
-        rows.append(("Security", f"Access that was withdrawn after the snapshot is valid again. {advise(record)}"))
+        rows.append(
+            ("Security", f"Access that was withdrawn after the recovered state is valid again. {advise(record)}")
+        )
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
     rows += [("Safety snapshot of another run", path) for path in list_other_safety_snapshots(record)]
