@@ -1,20 +1,21 @@
 ---
 # The part of protect_vault for a cluster in Kubernetes. These tasks run on the controller.
-- name: Write the CronJob
-  ansible.builtin.include_role:
-    name: custodes.security_dr.vault_snapshot
-    tasks_from: kubernetes.yml
+- name: Write the manifest of the CronJob
+  ansible.builtin.import_tasks: write_cronjob.yml
   vars:
-    vault_rpo: "{{ __vault_protect_prepared.cronjob.variables.vault_rpo }}"
-    vault_product: "{{ __vault_protect_prepared.cronjob.variables.vault_product }}"
-    vault_snapshot_vault: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_vault }}"
-    vault_snapshot_destinations: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_destinations }}"
-    vault_snapshot_heartbeat: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_heartbeat }}"
-    vault_snapshot_recovery_role: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_recovery_role }}"
-    vault_snapshot_kubernetes_image: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_kubernetes_image }}"
-    vault_snapshot_kubernetes_manifest: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_kubernetes_manifest }}"
-    vault_snapshot_kubernetes_namespace: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_kubernetes_namespace }}"
-    vault_snapshot_kubernetes_secret: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_kubernetes_secret }}"
+    __vault_cronjob: "{{ __vault_protect_prepared.cronjob }}"
+
+- name: Remove the file with the Secret that an earlier run has written
+  ansible.builtin.file:
+    path: "{{ __vault_protect_prepared.cronjob.secret_file | custodes.security_dr.controller_path }}"
+    state: absent
+  when: __vault_protect_prepared.cronjob.applies
+
+- name: Apply the CronJob, run one Job, and read its snapshot back
+  custodes.security_dr._vault_cronjob:
+  when:
+    - __vault_protect_prepared.cronjob.applies
+    - not (ansible_check_mode and __vault_snapshot_manifest is changed)
 
 - name: Write the Secret of the CronJob
   custodes.security_dr.safe_file:
@@ -23,10 +24,11 @@
     mode: "0600"
   no_log: true
   diff: false
+  when: not __vault_protect_prepared.cronjob.applies
 
 # The CronJob runs only after you apply it, but the proof and the kit need a snapshot now.
 - name: Take the first snapshot from the controller
-  when: __vault_protect_prepared.needs_snapshot and not ansible_check_mode
+  when: __vault_protect_prepared.needs_snapshot and not __vault_protect_prepared.cronjob.applies and not ansible_check_mode
   block:
     - name: Create a temporary directory for the state of the backup
       ansible.builtin.tempfile:

@@ -14,7 +14,10 @@ from ansible.module_utils.basic import missing_required_lib
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_protection import SiteReader
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pod_target import open_kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.removal import plan_removal
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR, VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
@@ -43,15 +46,17 @@ class ActionModule(Action):
             site = reader.read_site(args["options"], settings, check_mode=self._task.check_mode)
             with auth.session(Connection.from_options(site.admin), site.admin) as client:
                 if args["plan"]:
-                    return self._delete(client, args["plan"])
+                    return self._delete(site, client, args["plan"])
                 return {"changed": False, "plan": asdict(plan_removal(site, client))}
         except (CustodesError, AnsibleError, ValueError) as error:
             message = hide(str(error), settings, list_login_secrets(settings.get("vault_protect_vault", {})))
-            state = "The agents are removed. Run this again." if args["plan"] else "Nothing was changed."
+            state = "The removal is incomplete. Run this again." if args["plan"] else "Nothing was changed."
             return {"failed": True, "msg": f"Cannot remove the protection. {message.removesuffix(f' {state}')} {state}"}
 
-    def _delete(self, client: VaultClient, plan: Mapping[str, Any]) -> dict[str, Any]:
+    def _delete(self, site: Site, client: VaultClient, plan: Mapping[str, Any]) -> dict[str, Any]:
+        if plan["resources"] and not self._task.check_mode:
+            pod_job.delete(open_kubectl(site.admin["kubernetes"], site.settings), plan["resources"])
         for path in () if self._task.check_mode else plan["objects"]:
             client.request("DELETE", path)
         Display().display("\n".join(plan["notes"]))
-        return {"changed": bool(plan["objects"])}
+        return {"changed": bool(plan["objects"] or plan["resources"])}

@@ -49,7 +49,8 @@ options:
   snapshot_only:
     description:
       - Whether to build a compressed agent that has only C(custodes snapshot), and fits into a Kubernetes ConfigMap.
-      - This agent has no bytecode, and needs a writable temporary directory. Its bytes also depend on the zlib version.
+      - This agent has no bytecode, and needs a writable temporary directory and Python's module C(lzma).
+        Its bytes depend on the version of that library.
     type: bool
     default: false
 """

@@ -16,14 +16,17 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.command_output import hide_in_output
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import Python, normalize_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import Options
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import (
+    Options,
+    needs_optional_packages,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import Packages
 
 _LOCKS = Path(__file__).parents[2] / "roles" / "vault_snapshot" / "files"
@@ -41,7 +44,7 @@ class Source:
 
     def plan(self, variables: Mapping[str, Any], python: Python | None, stores: Sequence[Options]) -> Packages:
         """Return the part of a host's plan that installs the packages for these stores."""
-        needs_optional = any(map(_needs_optional, stores))
+        needs_optional = any(map(needs_optional_packages, stores))
         with_pip = Packages(uses_pip=True, needs_optional=needs_optional)
         has_own_list = variables.get("vault_snapshot_requirements", _DEFAULT_LOCK) != _DEFAULT_LOCK
         if has_own_list or variables.get("vault_snapshot_wheels") or python is None:
@@ -59,10 +62,6 @@ class Source:
             self.warn(f"{error} The hosts use their own package index instead.")
             self.uses_controller = False
             return with_pip
-
-
-def _needs_optional(store: Options) -> bool:
-    return store["type"] in ("gcs", "azure") or any(name.startswith("age_") for name in store)
 
 
 def list_missing(python: Python, *, needs_optional: bool) -> list[str]:
@@ -101,6 +100,20 @@ def download(requirements: Sequence[str], python: Python) -> str:
     """Return the path of a ZIP file with the wheels for a host. Later runs reuse it. Raises FileError."""
     target = [f"--python-version={python['version']}", "--implementation=cp", "--only-binary=:all:"]
     target += [f"--platform={name}_{python['machine']}" for name in _list_platforms(python["glibc"])]
+    return _download(requirements, target)
+
+
+def download_pure(version: str, directory: str = "") -> str:
+    """Like `download`, for any machine with this version of Python. A `directory` of wheels replaces the index."""
+    python = cast(Python, {"version": f"{version}.0", "machine": "", "packages": {}})
+    requirements = [pin for pin in list_missing(python, needs_optional=False) if not pin.startswith("msgpack")]
+    target = [f"--python-version={version}", "--implementation=py", "--platform=any", "--only-binary=:all:"]
+    if directory:
+        target += ["--no-index", f"--find-links={directory}"]
+    return _download(requirements, target)
+
+
+def _download(requirements: Sequence[str], target: Sequence[str]) -> str:
     cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "custodes", "wheels")
     bundle = cache / f"{hashlib.sha256(' '.join([*requirements, *target]).encode()).hexdigest()}.zip"
     if bundle.exists():

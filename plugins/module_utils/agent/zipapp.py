@@ -20,7 +20,9 @@ import re
 import subprocess
 import tokenize
 import zipfile
+import zlib
 from collections.abc import Callable, Iterator, Mapping
+from importlib.util import find_spec
 from pathlib import Path
 from types import ModuleType
 from typing import Optional
@@ -39,13 +41,16 @@ MODE = 0o755
 EPOCH = (1980, 1, 1, 0, 0, 0)
 """Earliest time that a zip file can store. The fixed time makes the build reproducible."""
 MAIN = f"from {PACKAGE}.agent.client import delegate\n\ndelegate()\n\nfrom {PACKAGE}.agent.cli import run\n\nrun()\n"
-# zipimport cannot import from a nested archive, so the agent for pods unpacks its code first.
-_POD_MAIN = f"""import sys, tempfile
+# zipimport cannot import from a nested archive, and botocore cannot load its data from any archive.
+_POD_MAIN = f"""import io, os, pathlib, sys, tempfile, zipfile, zlib
 
-with tempfile.NamedTemporaryFile(prefix="{PACKAGE}-", suffix=".zip") as file:
-    file.write(__loader__.get_data("{PACKAGE}.zip"))
-    file.flush()
-    sys.path.insert(0, file.name)
+with tempfile.TemporaryDirectory(prefix="{PACKAGE}-") as directory:
+    if os.environ.get("CUSTODES_LIBRARIES"):
+        parts = sorted(pathlib.Path(os.environ["CUSTODES_LIBRARIES"]).glob("part-*"))
+        libraries = zlib.decompress(b"".join(part.read_bytes() for part in parts))
+        zipfile.ZipFile(io.BytesIO(libraries)).extractall(directory)
+        sys.path.insert(0, directory)
+    sys.path.insert(0, zipfile.ZipFile(__loader__.archive).extract("{PACKAGE}.zip", directory))
     from {PACKAGE}.agent.pod import main
 
     sys.exit(main(sys.argv[1:]))
@@ -65,6 +70,7 @@ for path, text in json.load(sys.stdin).items():
 json.dump(compiled, sys.stdout)
 """
 _COMPILE_SECONDS = 60
+_PART_BYTES = 190_000
 
 
 def read_package_file(path: str) -> bytes:
@@ -143,12 +149,19 @@ def build_for_pod(interpreter: str) -> bytes:
     `kubectl apply` copies a ConfigMap into an annotation, which is limited to 256 KiB. Compressing the sources as one
     nested archive saves a quarter of the size, compared to compressing each file.
     """
-    sources = {
-        path: _shorten_indentation(_shorten_docstrings(code))
-        for path, code in _package_sources(_read_for_pod, pod).items()
-    }
-    files = {"__main__.py": _POD_MAIN.encode(), f"{PACKAGE}.zip": _pack(sources)}
-    return _pack(files, _make_shebang(interpreter), zipfile.ZIP_DEFLATED)
+    sources = {path: _shorten_docstrings(code) for path, code in _package_sources(_read_for_pod, pod).items()}
+    # zipimport cannot read LZMA, so the launcher stays uncompressed.
+    launcher = _pack({"__main__.py": _POD_MAIN.encode()}, _make_shebang(interpreter))
+    # A Python that was built from source may lack LZMA. The agent then leaves less room for its configuration.
+    compression = zipfile.ZIP_LZMA if find_spec("_lzma") else zipfile.ZIP_DEFLATED
+    return _pack({f"{PACKAGE}.zip": _pack(sources)}, launcher, compression)
+
+
+def pack_pod_libraries(files: Mapping[str, bytes]) -> dict[str, bytes]:
+    """Return the files of the directory $CUSTODES_LIBRARIES. Each fits a ConfigMap, like the agent for pods."""
+    packed = zlib.compress(_pack(files), 9)
+    starts = range(0, len(packed), _PART_BYTES)
+    return {f"part-{number:02}": packed[start : start + _PART_BYTES] for number, start in enumerate(starts)}
 
 
 def _read_for_pod(path: str) -> bytes:
@@ -178,18 +191,6 @@ def _shorten_docstrings(code: bytes) -> bytes:
                 lines[first:last] = [*[b""] * (last - first - 1), b'"""']
         elif isinstance(node, ast.FunctionDef):
             _drop_types(node, lines)
-    return b"\n".join(lines)
-
-
-def _shorten_indentation(code: bytes) -> bytes:
-    """Indent by one space instead of four, except inside of strings."""
-    tokens = tokenize.tokenize(io.BytesIO(code).readline)
-    in_strings = {index for token in tokens for index in range(token.start[0], token.end[0])}
-    lines = code.split(b"\n")
-    for index, line in enumerate(lines):
-        if index not in in_strings:
-            text = line.lstrip(b" ")
-            lines[index] = b" " * ((len(line) - len(text)) // 4) + text
     return b"\n".join(lines)
 
 

@@ -19,12 +19,15 @@ from ..vault.connection import Connection
 from ..vault.own_objects import RECOVERY, get_role_path
 from . import storage
 from .access import Login
+from .pod_job import LABELS, NAME
 from .storage import Options
 from .work import CronJob
 
-NAME = "vault-snapshot"
-"""Name of the Secret."""
-VARIABLES = ("manifest", "image", "namespace", "secret")
+APPLY = "vault_protect_apply"
+VARIABLES = (
+    *("manifest", "image", "namespace", "secret"),
+    *("python_image", "pull_policy", "pull_secrets", "service_account", "resources"),
+)
 _MOUNT = "/run/credentials"
 
 
@@ -85,6 +88,8 @@ def plan_cronjob(
         # The user's Secret may have other keys, which kubectl apply would remove.
         step = f"kubectl -n {metadata['namespace']} patch secret {metadata['name']} --patch-file {file}"
         step += f" && kubectl apply -f {manifest}"
+    else:
+        metadata["labels"] = LABELS
     return CronJob(
         variables=values,
         secret=json.dumps(secret, indent=2, sort_keys=True) + "\n",

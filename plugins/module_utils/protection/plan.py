@@ -19,6 +19,7 @@ from .agent_settings import to_bool
 from .nodes import Host
 from .observation import Cluster, Protection
 from .placement import Place, Placement
+from .pod_target import Target
 from .sandbox_place import SandboxPlace
 from .site import Site
 from .storage import Options
@@ -42,7 +43,7 @@ class Answers:
         kit: the variables of the existing kit.
         kit_key: the credentials with which the kit reads the first store, or {} for those of the agent.
         test_nodes: the options of the restored node of each tester that can run the test.
-        image: that of the CronJob.
+        target: the place of the CronJob.
     """
 
     password: str
@@ -50,7 +51,7 @@ class Answers:
     stores: Sequence[Options]
     kit_key: Options
     test_nodes: Mapping[str, Options]
-    image: str = ""
+    target: Target = field(default_factory=Target)
     heartbeat_url: str = ""
     key_shares: Sequence[str] = ()
 
@@ -133,8 +134,8 @@ class Plan:
     @property
     def needs_snapshot(self) -> bool:
         """Whether a new snapshot must be taken, even if no agent changes."""
-        # For pods, the controller takes this snapshot, and may have no access to the store.
-        if self.site.is_in_pods and self.protection.history is None:
+        # Without a Job, the controller takes this snapshot, and may have no access to the store.
+        if self.site.is_in_pods and not self.answers.target.applies and self.protection.history is None:
             return False
         repeats_proof = self.proves_again or bool(self.protection.standing.failures)
         if repeats_proof and not self.missing_for_proof:
@@ -171,6 +172,7 @@ class Plan:
         labels = [storage.get_label(store) for store in stores]
         where = ", ".join(host.name for host in site.agents) or "a CronJob"
         yield f"Take snapshots on {where} into {', '.join(labels)} {self._describe_schedule()}"
+        yield from self.answers.target.iter_steps()
         yield from log_archive.describe(site)
         if self.answers.heartbeat_url:
             yield "Call the heartbeat URL after each backup. It has just accepted a test call"
@@ -215,6 +217,7 @@ class Plan:
     def iter_notes(self) -> Iterator[str]:
         """Yield what the user must know after the run."""
         yield from self.notes
+        yield from self.answers.target.warnings
         yield from self.cluster.notes
         yield from self.placement.notes
         for store in self.answers.stores:

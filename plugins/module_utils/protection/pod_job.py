@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import re
 import time
@@ -24,6 +25,7 @@ NAME = "vault-snapshot"
 """Name of the CronJob, and the default name of its Secret and its service account."""
 PYTHON = "3.13"
 IMAGE = f"docker.io/library/python:{PYTHON}-slim"
+LABELS = {"app.kubernetes.io/name": NAME}
 
 _SELECTOR = f"--selector=app.kubernetes.io/name={NAME}"
 _TESTED = "custodes/tested-with"
@@ -53,11 +55,19 @@ def read_cronjob(kubectl: Kubectl) -> Object:
     return cronjob
 
 
-def read_config(kubectl: Kubectl, cronjob: Object) -> str:
-    """Return the agent's configuration, or ""."""
-    name = next((one["configMap"]["name"] for one in _get_pod(cronjob)["volumes"] if one["name"] == "config"), "")
-    configmap = kubectl.get("configmap", name, schema=dict) if name else None
-    return str(configmap["data"]["snapshot.json"]) if configmap else ""
+def read_settings(kubectl: Kubectl, cronjob: Object) -> str:
+    """Return the agent's configuration and time limit for `Deployed.from_text`, or ""."""
+    volume = _get_volumes(cronjob).get("config", {}).get("configMap")
+    configmap = kubectl.get("configmap", volume["name"], schema=dict) if volume else None
+    if not configmap:
+        return ""
+    deadline = cronjob["spec"]["jobTemplate"]["spec"].get("activeDeadlineSeconds")
+    return f"{configmap['data']['snapshot.json']}\nactiveDeadlineSeconds: {deadline}"
+
+
+def get_own_image(cronjob: Object) -> str:
+    """Return the image if it brings the agent's libraries, or else ""."""
+    return "" if "libraries" in _get_volumes(cronjob) else str(_get_pod(cronjob)["containers"][0]["image"])
 
 
 def is_tested(cronjob: Object) -> bool:
@@ -68,7 +78,7 @@ def is_tested(cronjob: Object) -> bool:
 def apply(kubectl: Kubectl, objects: Sequence[Object], *, check_mode: bool = False) -> bool:
     """Return whether an object has changed."""
     read_cronjob(kubectl)
-    secrets = [one for one in objects if one["kind"] == "Secret"]
+    secrets = [_encode(one) for one in objects if one["kind"] == "Secret"]
     others = [one for one in objects if one["kind"] != "Secret"]
     before = _send(kubectl, [*secrets, *others], "get", "--ignore-not-found")
     command = ["apply", "--server-side", "--force-conflicts", f"--dry-run={'server' if check_mode else 'none'}"]
@@ -98,19 +108,19 @@ def run_job(kubectl: Kubectl) -> str:
 def prune(kubectl: Kubectl) -> bool:
     """Delete our ConfigMaps that neither the CronJob nor an unfinished Job mounts. Return whether there were any."""
     users = [read_cronjob(kubectl), *(job for job in _list(kubectl, "jobs") if not _find_end(job))]
-    volumes = json.dumps([_get_pod(user).get("volumes") for user in users])
+    volumes = json.dumps([_get_volumes(user) for user in users])
     outdated = [name for name in _list_configmaps(kubectl) if json.dumps(name.partition("/")[2]) not in volumes]
     delete(kubectl, outdated)
     return bool(outdated)
 
 
 def list_installed(kubectl: Kubectl) -> list[str]:
-    """Return our objects as KIND/NAME. A Secret or a service account with another name is the user's."""
-    configmaps = _list_configmaps(kubectl)
-    if not (read_cronjob(kubectl) or configmaps):
-        return []
-    named = kubectl.run("get", "cronjob,secret,serviceaccount", NAME, "--ignore-not-found", "--output=name")
-    return [*named.split(), *configmaps]
+    """Return our objects as KIND/NAME. A Secret or a service account without our label may be the user's."""
+    names = [f"cronjob/{NAME}"] if read_cronjob(kubectl) else []
+    named = _list(kubectl, "secret,serviceaccount", NAME)
+    ours = [one for one in named if LABELS.items() <= one["metadata"].get("labels", {}).items()]
+    names += [f"{one['kind'].lower()}/{NAME}" for one in ours]
+    return [*names, *_list_configmaps(kubectl)]
 
 
 def delete(kubectl: Kubectl, names: Sequence[str]) -> None:
@@ -196,6 +206,17 @@ def _get_pod(owner: Object) -> Object:
     return dict(job["spec"]["template"]["spec"])
 
 
+def _get_volumes(owner: Object) -> Object:
+    return {volume["name"]: volume for volume in _get_pod(owner).get("volumes", ())}
+
+
+def _encode(secret: Object) -> Object:
+    """With stringData, server-side apply would never remove a key that is no longer used."""
+    encoded = dict(secret)
+    data = {key: base64.b64encode(text.encode()).decode() for key, text in encoded.pop("stringData", {}).items()}
+    return {"data": data, **encoded}
+
+
 def _get_content(resource: Object) -> Object:
     return {key: value for key, value in resource.items() if key not in ("metadata", "status")}
 
@@ -206,15 +227,19 @@ def _list_configmaps(kubectl: Kubectl) -> list[str]:
 
 
 def _list(kubectl: Kubectl, *arguments: str) -> list[Object]:
-    return list((kubectl.get(*arguments, schema=dict) or {}).get("items", ()))
+    return _request(kubectl, "get", *arguments, "--ignore-not-found")
 
 
 def _send(kubectl: Kubectl, objects: Sequence[Object], *command: str) -> list[Object]:
-    """Return the objects of the response."""
     if not objects:
         return []
     request = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
-    text = kubectl.run(*command, "--filename=-", "--output=json", stdin=request, timeout=120)
+    return _request(kubectl, *command, "--filename=-", stdin=request)
+
+
+def _request(kubectl: Kubectl, *command: str, stdin: str = "") -> list[Object]:
+    """Return the objects of the response."""
+    text = kubectl.run(*command, "--output=json", stdin=stdin, timeout=120, is_secret=True)
     try:
         response = load_json(text, dict, max_bytes=2**24) if text.strip() else {"items": []}
     except DataError as error:

@@ -36,6 +36,7 @@ from .observation import (
 )
 from .placement import choose_placement
 from .plan import Answers, Plan, ShareUse, find_source
+from .pod_target import IMAGE, Target, choose_target
 from .questions import Interview
 from .sandbox_place import SandboxPlace, place_shamir_proof
 from .site import Site
@@ -103,10 +104,7 @@ class Preparation:
     def _ask_required(self, cluster: Cluster, password: str, kit: Mapping[str, Any]) -> Answers:
         site, interview = self._site, self.interview
         choice = StoreChoice(site, interview, kit)
-        stores, image, test_nodes = choice.find(), "", {}
-        if site.is_in_pods:
-            question = "Image of the CronJob, with Python, hvac and boto3"
-            image = interview.require("vault_snapshot_kubernetes_image", question) or ""
+        stores, test_nodes = choice.find(), {}
         for host in site.testers:
             first_store = stores[0] if stores else {}
             test_nodes[host.name], self._tester_problems[host.name] = ask_test_node(
@@ -117,8 +115,9 @@ class Preparation:
         stores = log_archive.add_key(site, kit, stores)
         interview.secrets += [store.get(storage.LOG_KEY) for store in stores]
         kit_key = choice.find_kit_key(stores)
+        target = choose_target(site, interview, stores) if site.is_in_pods else Target()
         self._require_answers(is_enough_for_a_plan=True)
-        return Answers(password, kit, stores, kit_key, test_nodes, image)
+        return Answers(password, kit, stores, kit_key, test_nodes, target)
 
     def _require_answers(self, *, is_enough_for_a_plan: bool) -> None:
         unanswered = self.interview.unanswered
@@ -220,7 +219,7 @@ class Preparation:
             rpo=site.objective.seconds,
             nodes=[host.name for host in site.nodes],
             agents=[host.name for host in site.agents],
-            notes=[*plan.iter_notes(), *([job.next_step] if job else [])],
+            notes=[*plan.iter_notes(), *([job.next_step] if job and not job.applies else [])],
         )
         return Work(
             changed=plan.changes_vault or (site.check_mode and not has_agents),
@@ -235,12 +234,12 @@ class Preparation:
 
     def _describe_cronjob(self, plan: Plan, logins: Logins) -> CronJob:
         site, answers = self._site, plan.answers
-        settings = {**site.settings, "vault_snapshot_kubernetes_image": answers.image}
+        settings = {**site.settings, IMAGE: answers.target.image}
         connection, heartbeat_url = self._reader.admin.connection, plan.pod_heartbeat
         job = cronjob.plan_cronjob(settings, connection, answers.stores, logins.get(SNAPSHOT, {}), heartbeat_url)
         job.variables.update(vault_rpo=site.rpo, vault_product=plan.cluster.health.product or "vault")
         agents.check_extra_variables(job.variables, site.extra)
-        return job
+        return replace(job, applies=answers.target.applies, installed=answers.target.installed)
 
     @staticmethod
     def _describe_proof(plan: Plan, login: access.Login, logins_since: int) -> Options:

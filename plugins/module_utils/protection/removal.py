@@ -8,15 +8,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from ..base.errors import ProtectionError
+from ..base.errors import KubectlError, ProtectionError
 from ..node.agent_jobs import ADDED_STORES
 from ..vault import approle
 from ..vault.client import VaultClient
 from ..vault.health import read_health
 from ..vault.own_objects import AUTH_MOUNT, KV_MOUNT, MARK, ROLES, get_policy_name, get_role_path
-from . import access
+from . import access, pod_job
+from .agent_settings import to_bool
+from .cronjob import APPLY
 from .nodes import Host
 from .observation import check_hosts, check_namespace
+from .pod_target import describe_place, open_kubectl
 from .site import Site
 
 CONFIRM = "vault_protect_confirm"
@@ -30,11 +33,13 @@ class Removal:
     Attributes:
         hosts: the value of vault_snapshot_name, for each host that has an agent or a restore test.
         objects: the description of each object, by the path that deletes it.
+        resources: the objects in Kubernetes, as KIND/NAME.
         notes: what the user must know or do afterwards.
     """
 
     hosts: dict[str, str] = field(default_factory=dict)
     objects: dict[str, str] = field(default_factory=dict)
+    resources: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
 
 
@@ -47,14 +52,15 @@ def plan_removal(site: Site, client: VaultClient) -> Removal:
     _add_logins(removal, client)
     _add_policies(removal, client)
     _add_canary(removal, client)
+    steps = _add_cronjob(removal, site) if site.is_in_pods else []
     cluster = str(read_health(client, use_token=False).cluster_name)
-    if not (removal.hosts or removal.objects):
+    if not (removal.hosts or removal.objects or removal.resources):
         removal.notes.append(f"{cluster} has no agent and no object that protect_vault would remove.")
         return removal
     needed = {path: "delete sudo" if path.startswith("sys/auth/") else "delete" for path in removal.objects}
     if needed:
         access.require_permissions(client, needed)
-    steps = [f"Remove the agent from {', '.join(removal.hosts)}"] if removal.hosts else []
+    steps += [f"Remove the agent from {', '.join(removal.hosts)}"] if removal.hosts else []
     steps += [f"Delete {name}" for name in removal.objects.values()]
     site.say("\n  - ".join([f"Plan to END THE BACKUPS of {cluster}. {_KEPT}", *steps]))
     if not site.check_mode:
@@ -66,6 +72,24 @@ def plan_removal(site: Site, client: VaultClient) -> Removal:
 def _has_agent(host: Host) -> bool:
     """The removal deletes ADDED_STORES last, so that file also shows an interrupted run."""
     return any(host.facts["configs"].values()) or ADDED_STORES in host.facts["files"]
+
+
+def _add_cronjob(removal: Removal, site: Site) -> list[str]:
+    """Return the lines of the plan."""
+    by_hand = "Delete the snapshot CronJob of protect_vault, its ConfigMaps and its Secret yourself."
+    if not to_bool(site.settings.get(APPLY, True)):
+        removal.notes.append(by_hand)
+        return []
+    kubectl = open_kubectl(site.admin["kubernetes"], site.settings)
+    try:
+        installed = pod_job.list_installed(kubectl)
+    except (KubectlError, ProtectionError) as error:
+        removal.notes.append(f"{by_hand} {error}")
+        return []
+    removal.resources = installed
+    if installed and f"secret/{pod_job.NAME}" not in installed:
+        removal.notes.append("The CronJob's Secret stays, because it may be your own. Delete it if nothing needs it.")
+    return [f"Delete in {describe_place(kubectl)}: {', '.join(installed)}"] if installed else []
 
 
 def _is_marked(client: VaultClient, table: str, mount: str) -> bool:
@@ -114,7 +138,5 @@ def _confirm(site: Site, cluster: str) -> None:
 def _iter_next_steps(site: Site, cluster: str) -> Iterator[str]:
     yield f"{cluster} has no backups now. {_KEPT}"
     yield "Remove the heartbeat check and the alerts of these backups, if you have any."
-    if site.is_in_pods:
-        yield "Delete the snapshot CronJob and its Secret with kubectl."
     if site.second and (outdated := site.second.sites["record"]["outdated"]):
         yield f"The outdated hosts {', '.join(outdated)} keep their agents. Run this again when they are back."

@@ -23,6 +23,7 @@ SETTINGS = (
     *("vault_protect_save_program", "vault_kit_directory", "vault_kit_password", "vault_kit_store_credentials"),
     *("vault_protect_key_shares", "vault_protect_prove_again", "vault_protect_test_on_nodes", "vault_protect_confirm"),
     *(f"vault_snapshot_{name}" for name in ("on_calendar", "vault", "destinations", "recovery_role", "heartbeat")),
+    cronjob.APPLY,
     *(f"vault_snapshot_kubernetes_{name}" for name in cronjob.VARIABLES),
 )
 """The variables that apply to the whole cluster."""

@@ -47,6 +47,11 @@ def merge(known: Mapping[str, Any], given: Mapping[str, Any]) -> Options:
     return {**{name: value for name, value in known.items() if name not in replaced}, **given}
 
 
+def needs_optional_packages(store: Mapping[str, Any]) -> bool:
+    """Return whether an agent needs the packages of optional.lock for this store."""
+    return store["type"] in ("gcs", "azure") or any(name.startswith("age_") for name in store)
+
+
 def check_directory(store: Mapping[str, Any]) -> None:
     """Raise ProtectionError unless the agent can use this path."""
     if not os.path.isabs(store["path"]) or re.match(_HIDDEN_FROM_SERVICE, store["path"]):

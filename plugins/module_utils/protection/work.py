@@ -110,13 +110,17 @@ class CronJob:
     Attributes:
         variables: those of the role vault_snapshot.
         secret, secret_file: the manifest of the Secret that the CronJob reads, and its path.
-        next_step: the instruction for the user.
+        next_step: the instruction for a user who applies the files.
+        applies: protect_vault applies the objects.
+        installed: the settings of the CronJob in the cluster, for `Deployed.from_text`.
     """
 
     variables: Options
     secret: str
     secret_file: str
     next_step: str
+    applies: bool = False
+    installed: str = ""
 
 
 @dataclass(frozen=True, repr=False)

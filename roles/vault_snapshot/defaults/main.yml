@@ -62,8 +62,18 @@ vault_snapshot_wheels: ""
 
 # Output path on the controller for the CronJob manifest.
 vault_snapshot_kubernetes_manifest: ""
-# Container image for the CronJob. It must include Python and the packages in vault_snapshot_requirements.
+# Image of your own, with Python and the agent's packages. Google, Azure and age need it. If empty, ConfigMaps hold the packages.
 vault_snapshot_kubernetes_image: ""
+# Image with only Python 3.10 or newer, such as a mirror of the default, docker.io/library/python:3.13-slim.
+vault_snapshot_kubernetes_python_image: ""
+# The container's imagePullPolicy.
+vault_snapshot_kubernetes_pull_policy: ""
+# Names of the Secrets with which Kubernetes pulls the image.
+vault_snapshot_kubernetes_pull_secrets: []
+# Existing service account, such as one with a cloud identity. If empty, the manifest creates vault-snapshot.
+vault_snapshot_kubernetes_service_account: ""
+# The container's resources. Without an image of your own, the default requests 100m and 128Mi, and limits memory to 1Gi.
+vault_snapshot_kubernetes_resources: {}
 vault_snapshot_kubernetes_namespace: vault
 vault_snapshot_kubernetes_schedule: "{{ __vault_snapshot_plan.kubernetes_schedule }}"
 # Timeout for each run in seconds.

@@ -162,9 +162,30 @@ argument_specs:
         type: str
         default: ""
       vault_snapshot_kubernetes_image:
-        description: Container image for the CronJob. It must include Python and the packages in O(vault_snapshot_requirements).
+        description: Image of your own, with Python and the agent's packages. Google, Azure and age need it. If empty, ConfigMaps hold the packages.
         type: str
         default: ""
+      vault_snapshot_kubernetes_python_image:
+        description: Image with only Python 3.10 or newer, such as a mirror of the default, C(docker.io/library/python:3.13-slim).
+        type: str
+        default: ""
+      vault_snapshot_kubernetes_pull_policy:
+        description: The container's C(imagePullPolicy).
+        type: str
+        default: ""
+      vault_snapshot_kubernetes_pull_secrets:
+        description: Names of the Secrets with which Kubernetes pulls the image.
+        type: list
+        elements: str
+        default: []
+      vault_snapshot_kubernetes_service_account:
+        description: Existing service account, such as one with a cloud identity. If empty, the manifest creates C(vault-snapshot).
+        type: str
+        default: ""
+      vault_snapshot_kubernetes_resources:
+        description: The container's C(resources). Without an image of your own, the default requests 100m and 128Mi, and limits memory to 1Gi.
+        type: dict
+        default: {}
       vault_snapshot_kubernetes_namespace:
         description: Namespace of the CronJob.
         type: str

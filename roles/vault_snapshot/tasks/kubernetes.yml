@@ -1,11 +1,11 @@
 ---
 # These tasks run on the controller. The CronJob runs the same snapshot code as the hosts.
-- name: Fail if no image is set
+- name: Fail if a store needs an image of your own
   ansible.builtin.fail:
     msg: >-
-      Cannot write the CronJob: vault_snapshot_kubernetes_image is empty. Nothing was written. Set it to an image with
-      Python, hvac, boto3 and requests, as described in docs/guides/kubernetes.md.
-  when: vault_snapshot_kubernetes_image | length == 0
+      Cannot write the CronJob: Google Cloud Storage, Azure and age need compiled packages. Nothing was written. Set
+      vault_snapshot_kubernetes_image to an image with Python and the packages in the role's requirements.lock and optional.lock.
+  when: not vault_snapshot_kubernetes_image and __vault_snapshot_needs_optional | bool
 
 - name: Fail if the objective needs the Raft log
   ansible.builtin.fail:
@@ -68,6 +68,7 @@
         src: cronjob.yml.j2
         dest: "{{ vault_snapshot_kubernetes_manifest | custodes.security_dr.controller_path }}"
         mode: "0644"
+      register: __vault_snapshot_manifest
       # The previous manifest may contain secrets.
       diff: false
   always:

@@ -2,7 +2,10 @@
 __vault_snapshot_home: /opt/custodes
 __vault_snapshot_suffix: "{{ '-' ~ vault_snapshot_name if vault_snapshot_name else '' }}"
 __vault_snapshot_destinations: "{{ vault_snapshot_destinations | custodes.security_dr.stores('vault_snapshot_destinations') }}"
-__vault_snapshot_plan: "{{ vault_rpo | default(none) | custodes.security_dr.snapshot_plan([__vault_snapshot_deployed | default({})]) }}"
+# The CronJob in the cluster counts before its manifest, which may be missing or outdated on this controller.
+__vault_snapshot_applied: "{{ [{'results': [{'content': __vault_cronjob.installed | b64encode}]}] if __vault_cronjob.installed | default('') else [] }}"
+__vault_snapshot_installed: "{{ __vault_snapshot_applied + [__vault_snapshot_deployed | default({})] }}"
+__vault_snapshot_plan: "{{ vault_rpo | default(none) | custodes.security_dr.snapshot_plan(__vault_snapshot_installed) }}"
 __vault_snapshot_nightly_retention: "{{ {} if __vault_snapshot_plan.config else {'retention': {'max_age_days': 30, 'min_count': 7}} }}"
 __vault_snapshot_local_store: >-
   {{ {'type': 'filesystem', 'path': '/var/backups/vault' ~ __vault_snapshot_suffix} | combine(__vault_snapshot_nightly_retention) }}
@@ -26,7 +29,7 @@ __vault_snapshot_packages:
 __vault_snapshot_delay: "{{ 0 if vault_snapshot_only_on_leader | bool else vault_snapshot_randomized_delay }}"
 __vault_snapshot_store_plan: >-
   {{ vault_rpo | default(none)
-  | custodes.security_dr.snapshot_plan([__vault_snapshot_deployed | default({})], __vault_snapshot_destinations, __vault_snapshot_delay) }}
+  | custodes.security_dr.snapshot_plan(__vault_snapshot_installed, __vault_snapshot_destinations, __vault_snapshot_delay) }}
 __vault_snapshot_kubernetes_config: "{{ __vault_snapshot_kubernetes_options | combine(__vault_snapshot_plan.config) }}"
 # There is only one pod, and node_exporter cannot read its files.
 __vault_snapshot_kubernetes_options: >-
