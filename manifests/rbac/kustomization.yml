@@ -8,5 +8,6 @@ resources:
   - fluent-bit.yml
   - monitoring-rules.yml
   - trust-store.yml
+  - vault-install.yml
   - vault-recovery.yml
   - vault-snapshot.yml

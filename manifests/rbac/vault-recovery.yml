@@ -1,6 +1,6 @@
 ---
-# Permissions for a recovery of Vault in pods, see docs/guides/kubernetes.md. A user with these permissions can run any command in every pod of the
-# namespace, so give them only to the operators of Vault.
+# Permissions to assess, protect and recover Vault in pods, see docs/guides/kubernetes.md. A user with these permissions can run any command in
+# every pod of the namespace, so give them only to the operators of Vault.
 #
 #   kubectl --namespace vault apply --filename vault-recovery.yml
 #   kubectl --namespace vault create rolebinding custodes-vault-recovery --role custodes-vault-recovery --group GROUP

@@ -1,6 +1,6 @@
 ---
-# Permissions to apply the snapshot CronJob. The CronJob itself needs no permissions in Kubernetes. An account that can create
-# a CronJob can read every Secret in its namespace through a pod. Bind the permissions to the account that runs kubectl:
+# Permissions to apply, run and remove the snapshot CronJob. The CronJob itself needs no permissions in Kubernetes. protect_vault also needs
+# vault-recovery.yml. An account with these permissions can read every Secret in its namespace. Bind them to the account that runs kubectl:
 #
 #   kubectl -n vault apply -f vault-snapshot.yml
 #   kubectl -n vault create rolebinding custodes-vault-snapshot --role=custodes-vault-snapshot --user=USER
@@ -10,21 +10,15 @@ metadata:
   name: custodes-vault-snapshot
 rules:
   # Kubernetes cannot limit `create` to a name.
-  - apiGroups: [""]
-    resources: [serviceaccounts]
-    verbs: [create]
-  - apiGroups: [batch]
-    resources: [cronjobs]
-    verbs: [create]
-  - apiGroups: [""]
-    resources: [serviceaccounts]
-    resourceNames: [vault-snapshot]
-    verbs: [get, patch]
-  - apiGroups: [batch]
-    resources: [cronjobs]
-    resourceNames: [vault-snapshot]
-    verbs: [get, patch]
-  # Each revision has a new, immutable ConfigMap.
-  - apiGroups: [""]
-    resources: [configmaps]
-    verbs: [get, create]
+  - {apiGroups: [""], resources: [secrets, serviceaccounts], verbs: [get, create]}
+  - {apiGroups: [""], resources: [secrets, serviceaccounts], resourceNames: [vault-snapshot], verbs: [patch, delete]}
+  - {apiGroups: [batch], resources: [cronjobs], verbs: [get, list, create]}
+  - {apiGroups: [batch], resources: [cronjobs], resourceNames: [vault-snapshot], verbs: [patch, delete]}
+  # Each revision has new, immutable ConfigMaps.
+  - {apiGroups: [""], resources: [configmaps], verbs: [get, list, create, patch, delete]}
+  # The playbooks run one Job, and report why it fails.
+  - {apiGroups: [batch], resources: [jobs], verbs: [get, list, create, delete]}
+  - {apiGroups: [""], resources: [pods, pods/log], verbs: [get]}
+  - {apiGroups: [""], resources: [pods, events], verbs: [list]}
+  # Helm stores the release, which the kit saves, in a Secret.
+  - {apiGroups: [""], resources: [secrets], verbs: [list]}

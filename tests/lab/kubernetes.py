@@ -152,8 +152,8 @@ class KubernetesClient:
         accounts = f"/api/v1/namespaces/{namespace}/serviceaccounts"
         self.create(accounts, name)
         subjects = [{"kind": "ServiceAccount", "namespace": namespace, "name": name}]
-        for role in roles:
-            kind, role_name = role["kind"], f"{namespace}-{name}"
+        for number, role in enumerate(roles):
+            kind, role_name = role["kind"], f"{namespace}-{name}-{number}"
             path = f"/apis/{_RBAC}/v1/" + (f"namespaces/{namespace}/role" if kind == "Role" else "clusterrole")
             self.create(f"{path}s", role_name, rules=role["rules"])
             self.create(f"{path}bindings", role_name, subjects=subjects, roleRef={"kind": kind, "name": role_name})

@@ -87,7 +87,7 @@ class NodeClient:
         self._ctr = [str(ctr), f"--address={directory}/containerd.sock", "--namespace=k8s.io"]
 
     def import_programs(self, name: str, programs: Mapping[str, Path]) -> None:
-        """Create an image with BusyBox, like Alpine Linux, and with these programs relative to /bin, unless it exists."""
+        """Create an image with BusyBox, like Alpine Linux, and these programs (relative to /bin), unless it exists."""
         if self._has_image(name):
             return
         busybox = debian_program("busybox-static", "busybox", "bin")
