@@ -107,7 +107,7 @@ setup: ## only install what the other targets need
 # Without the extras, an old pip treats pyjwt[crypto] as a package that is not pinned.
 lock: setup ## update the locks of the tests, the documentation, the controller, and the snapshot agent on the hosts
 	@for lock in 3.11:tests/requirements 3.11:tests/docs.requirements 3.9:roles/vault_snapshot/files/requirements \
-    3.9:roles/vault_snapshot/files/optional 3.11:meta/controller-requirements 3.11:tests/controllers/requirements; do \
+    3.9:roles/vault_snapshot/files/optional 3.9:roles/vault_snapshot/files/log 3.11:meta/controller-requirements 3.11:tests/controllers/requirements; do \
 	    .venv/bin/uv pip compile --no-config --quiet --upgrade --universal --python-version $${lock%:*} --generate-hashes --no-header --no-annotate \
 	        --no-strip-extras $${lock#*:}.txt --output-file $${lock#*:}.lock || exit 1; \
 	done

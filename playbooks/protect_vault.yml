@@ -127,6 +127,7 @@
             tasks_from: python.yml
           vars:
             __vault_snapshot_optional_is_needed: "{{ __vault_protect_host_plan.packages.needs_optional }}"
+            __vault_snapshot_log_is_needed: "{{ __vault_protect_host_plan.packages.needs_log }}"
           when: __vault_protect_host_plan.packages.uses_pip
 
         - name: Create the login of each agent

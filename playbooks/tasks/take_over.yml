@@ -42,6 +42,7 @@
         apply: {become: true, ignore_errors: true, ignore_unreachable: true}
       vars:
         __vault_snapshot_optional_is_needed: "{{ __vault_protect_host_plan.packages.needs_optional }}"
+        __vault_snapshot_log_is_needed: "{{ __vault_protect_host_plan.packages.needs_log }}"
       when: inventory_hostname in __vault_takeover_plans and __vault_protect_host_plan.packages.uses_pip
 
     - name: Install the agent, and take a snapshot

@@ -93,7 +93,7 @@ class ActionModule(Action):
         packages = facts["python"]["packages"] if facts["python"] else {}
         prefers_controller = bool(packages) and "pip" not in packages
         source = wheels.Source(prefers_controller, self._task.check_mode, Display().warning)
-        planned = source.plan(variables, facts["python"], agent.settings.destinations)
+        planned = source.plan(variables, facts["python"], agent.settings.destinations, agent.plan.log_rpo)
         return {"changed": False, "packages": asdict(planned)}
 
     def _grant(self) -> Result:

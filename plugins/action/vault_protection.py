@@ -258,7 +258,8 @@ def add_packages(plans: Mapping[str, HostPlan], site: Site) -> None:
     for host in {host.name: host for host in (*site.agents, *site.testers)}.values():
         plan = plans.get(host.name)
         if plan and (stores := plan.list_stores()):
-            plan.packages = source.plan(host.variables, host.facts["python"], stores)
+            rpo = (plan.snapshot or {}).get("vault_rpo")
+            plan.packages = source.plan(host.variables, host.facts["python"], stores, rpo)
 
 
 def _prefer_environment(settings: Mapping[str, Any], kit: Path) -> dict[str, Any]:

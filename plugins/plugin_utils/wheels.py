@@ -18,6 +18,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, cast
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Objective
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.command_output import hide_in_output
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, new_file
@@ -42,14 +43,17 @@ class Source:
     check_mode: bool
     warn: Callable[[str], object]
 
-    def plan(self, variables: Mapping[str, Any], python: Python | None, stores: Sequence[Options]) -> Packages:
-        """Return the part of a host's plan that installs the packages for these stores."""
+    def plan(
+        self, variables: Mapping[str, Any], python: Python | None, stores: Sequence[Options], rpo: object = None
+    ) -> Packages:
+        """Return the part of a host's plan that installs the packages for these stores and this vault_rpo."""
         needs_optional = any(map(needs_optional_packages, stores))
-        with_pip = Packages(uses_pip=True, needs_optional=needs_optional)
+        needs_log = Objective.read(rpo).log is not None
+        with_pip = Packages(uses_pip=True, needs_optional=needs_optional, needs_log=needs_log)
         has_own_list = variables.get("vault_snapshot_requirements", _DEFAULT_LOCK) != _DEFAULT_LOCK
         if has_own_list or variables.get("vault_snapshot_wheels") or python is None:
             return with_pip
-        missing = list_missing(python, needs_optional=needs_optional)
+        missing = list_missing(python, needs_optional=needs_optional, needs_log=needs_log)
         if not missing:
             return Packages()
         if not self.uses_controller:
@@ -64,9 +68,11 @@ class Source:
             return with_pip
 
 
-def list_missing(python: Python, *, needs_optional: bool) -> list[str]:
+def list_missing(python: Python, *, needs_optional: bool, needs_log: bool = False) -> list[str]:
     """Return a requirement with its hashes for each package that a host lacks in the locked version."""
     locks = [_DEFAULT_LOCK, "optional.lock"] if needs_optional else [_DEFAULT_LOCK]
+    if needs_log:
+        locks.append("log.lock")
     pins = {name: pin for lock in locks for name, *pin in _read_lock(_LOCKS / lock, python)}
     return [
         f"{name}=={version} {hashes}"
@@ -106,7 +112,7 @@ def download(requirements: Sequence[str], python: Python) -> str:
 def download_pure(version: str, directory: str = "") -> str:
     """Like `download`, for any machine with this version of Python. A `directory` of wheels replaces the index."""
     python = cast(Python, {"version": f"{version}.0", "machine": "", "packages": {}})
-    requirements = [pin for pin in list_missing(python, needs_optional=False) if not pin.startswith("msgpack")]
+    requirements = list_missing(python, needs_optional=False)
     target = [f"--python-version={version}", "--implementation=py", "--platform=any", "--only-binary=:all:"]
     if directory:
         target += ["--no-index", f"--find-links={directory}"]

@@ -283,18 +283,20 @@ def wait_ssh(host: Host) -> None:
     wait_for(f"{host.name} answers ssh", partial(_answers, host.address, 22))
 
 
-def wheels(lock: Path = _AGENT_LOCK) -> Path:
+def wheels(*locks: Path) -> Path:
     """Return a directory of pinned wheels, by default the agent's, because the hosts have no package index.
 
     The wheels are downloaded on first use. Raises LabError.
     """
-    wanted = hashlib.sha256(lock.read_bytes() + _PYTHON.encode()).hexdigest()[:16]
+    locks = locks or (_AGENT_LOCK, _AGENT_LOCK.with_name("log.lock"))
+    wanted = hashlib.sha256(b"".join(map(Path.read_bytes, locks)) + _PYTHON.encode()).hexdigest()[:16]
     directory = cache_directory() / f"wheels-{wanted}"
     with locked("hosts-wheels"):
         if not directory.exists():
             unfinished = Path(tempfile.mkdtemp(prefix="wheels-", dir=cache_directory()))
             pip = (sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check")
-            _run(*pip, f"--python-version={_PYTHON}", "--only-binary=:all:", "--dest", str(unfinished), "-r", str(lock))
+            files = [f"--requirement={lock}" for lock in locks]
+            _run(*pip, f"--python-version={_PYTHON}", "--only-binary=:all:", "--dest", str(unfinished), *files)
             unfinished.rename(directory)
     return directory
 

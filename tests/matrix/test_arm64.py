@@ -18,6 +18,7 @@ from lab.playbook import ROOT
 LOCKS = {
     "meta/controller-requirements.lock": ("3.11", "3.14"),
     "roles/vault_snapshot/files/requirements.lock": ("3.9", "3.11", "3.14"),
+    "roles/vault_snapshot/files/log.lock": ("3.9", "3.11", "3.14"),
     "roles/vault_snapshot/files/optional.lock": ("3.9", "3.11", "3.14"),
 }
 SCAN = """

@@ -20,6 +20,7 @@ REQUIREMENTS = {
     "controller": "meta/controller-requirements.lock",
     "controller-optional": "meta/optional-requirements.txt",
     "host": "roles/vault_snapshot/files/requirements.lock",
+    "host-log": "roles/vault_snapshot/files/log.lock",
     "host-optional": "roles/vault_snapshot/files/optional.lock",
 }
 """Requirements files by the group that installs them."""

@@ -27,12 +27,14 @@ class Packages:
         are_missing: replaces `wheels` in check mode.
         uses_pip: the role's tasks install the packages, from the host's index or from the user's wheels.
         needs_optional: those tasks add the packages for Azure, Google Cloud Storage and age.
+        needs_log: they add those for the archive of the Raft log.
     """
 
     wheels: str = ""
     are_missing: bool = False
     uses_pip: bool = False
     needs_optional: bool = False
+    needs_log: bool = False
 
 
 @dataclass(frozen=True, repr=False)

@@ -22,6 +22,7 @@
       ansible.builtin.include_tasks: python.yml
       vars:
         __vault_snapshot_optional_is_needed: "{{ __vault_snapshot_check.packages.needs_optional }}"
+        __vault_snapshot_log_is_needed: "{{ __vault_snapshot_check.packages.needs_log }}"
       when: __vault_snapshot_check.packages.uses_pip
 
     - name: Create the agent's login

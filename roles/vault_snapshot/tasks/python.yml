@@ -62,6 +62,16 @@
   when: __vault_snapshot_needs_optional and vault_snapshot_requirements == 'requirements.lock'
   register: __vault_snapshot_optional
 
+- name: Copy the list of the packages for the archive of the Raft log
+  ansible.builtin.copy:
+    src: log.lock
+    dest: "{{ __vault_snapshot_home }}/log.lock"
+    owner: root
+    group: root
+    mode: "0644"
+  when: __vault_snapshot_log_is_needed | default(false) | bool and vault_snapshot_requirements == 'requirements.lock'
+  register: __vault_snapshot_log_lock
+
 # protect_vault creates a virtual environment without pip.
 - name: Create the virtual environment, or add pip to it
   ansible.builtin.command:
@@ -80,6 +90,7 @@
     extra_args: >-
       {{ '' if __vault_snapshot_has_list else '--require-hashes --only-binary=:all:' }}
       {{ '' if __vault_snapshot_optional is skipped else '--requirement optional.lock' }}
+      {{ '' if __vault_snapshot_log_lock is skipped else '--requirement log.lock' }}
       {{ ('--no-index --find-links ' ~ __vault_snapshot_home ~ '/wheels') if vault_snapshot_wheels | length > 0 else '' }}
   # Without this variable, each of the module's three pip commands can query the package index for a newer pip.
   environment:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -18,7 +19,7 @@ from lab import archives
 pytestmark = pytest.mark.slow
 
 ANNOTATION_LIMIT = 262_144
-ROOM_FOR_CONFIGURATION = 32_768
+ROOM_FOR_CONFIGURATION = 49_152
 
 
 @pytest.fixture(scope="module")
@@ -48,3 +49,13 @@ def test_uses_snapshots_without_the_code_of_the_archive(content, tmp_path, actio
     (store / "raft.snap").write_bytes(archives.archive())
     command = [sys.executable, "-I", str(agent), "snapshot", action, "--store", str(store)]
     assert "raft.snap" in subprocess.check_output(command, cwd=tmp_path, text=True)
+
+
+def test_imports_the_libraries_from_parts_that_each_fit_the_annotation(content, tmp_path):
+    (agent := tmp_path / "custodes").write_bytes(content)
+    parts = zipapp.pack_pod_libraries({"argparse.py": b"raise SystemExit(42)", "data": os.urandom(400_000)})
+    for name, part in parts.items():
+        assert len(base64.b64encode(part)) < ANNOTATION_LIMIT - 4096
+        (tmp_path / name).write_bytes(part)
+    environment = {"CUSTODES_LIBRARIES": str(tmp_path)}
+    assert subprocess.run([sys.executable, "-I", agent], env=environment, check=False).returncode == 42

@@ -40,6 +40,14 @@ def test_the_users_own_packages_are_left_to_pip_on_the_host(variables):
     )
 
 
+@pytest.mark.parametrize(("rpo", "has_archive"), [(None, False), ("30m", False), ("10s", True), (10.0, True)])
+def test_only_a_host_with_the_log_archive_needs_msgpack(monkeypatch, rpo, has_archive):
+    monkeypatch.setattr(wheels, "download", lambda pins, _python: " ".join(pins))
+    source = wheels.Source(True, False, pytest.fail)
+    assert ("msgpack==" in source.plan({}, PYTHON, [], rpo).wheels) == has_archive
+    assert source.plan({"vault_snapshot_wheels": "wheels"}, PYTHON, [], rpo).needs_log == has_archive
+
+
 @pytest.fixture
 def publish(tmp_path, monkeypatch):
     """Put a package into the controller's simulated index, and into the lock file."""
