@@ -8,6 +8,7 @@
 # A token and a store are optional. With an inventory that has the group vault_site_b, it also assesses the second site.
 # See docs/reference/assessment.md.
 #
+# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. It replaces VAULT_ADDR.
 # vault_store  Snapshot store, or a list of stores. The snapshots may be from other tools. Default: the stores of protect_vault.
 # vault_escrow_stores  Stores with escrow snapshots, if these are not in the folder `escrow` of vault_store.
 # vault_rpo  Maximum loss of data, such as 10s or 30m. Default: that of the backup, or else 26h.

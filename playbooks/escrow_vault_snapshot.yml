@@ -13,6 +13,7 @@
 #   Without namespaces, the host must not reach any system that Vault manages, because a restored copy of Vault revokes expired leases.
 # vault_escrow_must_not_reach  List of host:port addresses, such as the databases that Vault manages. The playbook fails if
 #   vault_escrow_host can reach any of them.
+# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. Without vault_escrow_host, the program and the seal then come from a pod.
 # vault_escrow_seal  Parameters of the source cluster's seal stanza: region, kms_key_id, endpoint, ...
 # vault_escrow_seal_type  Seal type of the source cluster. Defaults to awskms.
 # vault_escrow_seal_credentials  Secret parameters of the seal stanza. Needed only if neither the environment nor the host's

@@ -9,6 +9,7 @@
 # vault_binary  Another server program. The playbook then compares the snapshot under both programs.
 # vault_key_shares, vault_proof_token  Answers to the questions, for a run without a terminal.
 # vault_proof_directory  Directory for vault-proof.html and vault-proof.json. Default: the working directory.
+# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The program and the seal then come from a pod.
 # vault_store  Snapshot store, for a run without a kit.
 #
 # The kit sets the other variables, which are those of recover_vault and recover_vault_secrets.

@@ -5,6 +5,7 @@
 #     -e vault_login_url=https://vault-1:8200 -e vault_login_role=auth/custodes/role/recovery
 #
 # vault_login_url  Address of the leader. Default: VAULT_ADDR.
+# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. It replaces VAULT_ADDR.
 # vault_login_role  AppRole that gets a new secret ID.
 # vault_login_policies  Policies for a new token that expires after one hour. Alternative to vault_login_role.
 # vault_login_cancel  Set to true to cancel a root token generation that is already in progress.
@@ -34,8 +35,15 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     ansible_pipelining: true
-    __vault_login_url: "{{ vault_login_url | default(lookup('custodes.security_dr._vault_default', 'url')) }}"
+    __vault_login_url: "{{ vault_login_url | default(__vault_pod_route.url) | default(lookup('custodes.security_dr._vault_default', 'url')) }}"
   tasks:
+    - name: Find the pods
+      ansible.builtin.import_tasks: tasks/find_pods.yml
+      vars:
+        __find_pods_vault:
+          ca_cert: "{{ vault_recovery_ca_cert | default('') }}"
+          tls_server_name: "{{ vault_recovery_tls_server_name | default('') }}"
+
     - name: Fail if a variable is missing
       ansible.builtin.fail:
         msg: "Cannot create a login: set VAULT_ADDR or vault_login_url, and either vault_login_role or vault_login_policies. Nothing was changed."
@@ -62,7 +70,7 @@
         cert_auth_private_key: >-
           {{ vault_recovery_auth.cert_auth_private_key | default(lookup('custodes.security_dr._vault_default', 'cert_auth_private_key'), true)
           | custodes.security_dr.controller_path | default(omit, true) }}
-        kubernetes: "{{ vault_recovery_kubernetes | default({}) | custodes.security_dr.controller_kubeconfig | default(omit, true) }}"
+        kubernetes: "{{ __vault_pod_route.kubernetes | default(omit) }}"
         namespace: ""
         key_shares: >-
           {{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_recovery_key_shares')

@@ -7,6 +7,7 @@
 #
 # vault_secrets_paths  Objects to compare and restore: a list, or one path. A final slash selects a directory, and * matches any text.
 # vault_secrets_vault  Connection and login options for the live cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
+# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The address, the program and the seal then come from a pod.
 # vault_ask_token  Set to true to prompt for the token, as a recovery kit does.
 # vault_store  Snapshot store, such as s3://BUCKET/prod. vault_secrets_store and vault_recovery_store override it.
 # vault_key_shares  Key shares, for a run without a terminal.
@@ -66,7 +67,8 @@
     __vault_secrets_directory: >-
       {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if inventory_hostname == 'localhost'
       else vault_secrets_directory | default('~/vault-secrets-recovery') }}
-    __vault_secrets_live: "{{ vault_secrets_vault | default({}) | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}"
+    __vault_secrets_live: >-
+      {{ vault_secrets_vault | default({}) | combine(__vault_pod_route | default({})) | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
     __vault_secrets_options: >-
       {{ {'key_shares': vault_key_shares | default([]) | custodes.security_dr.key_shares('vault_key_shares')
       or __vault_secrets_shares.user_input | default('') | custodes.security_dr.key_shares('the answer')}
@@ -89,6 +91,11 @@
       ansible.builtin.fail:
         msg: "Cannot compare: vault_secrets_host must be one host. Nothing was changed."
       when: ansible_play_hosts_all | length > 1
+
+    - name: Find the pods
+      ansible.builtin.import_tasks: tasks/find_pods.yml
+      vars:
+        __find_pods_vault: "{{ vault_secrets_vault | default({}) }}"
 
     # The comparison reads policies, roles and KV version 1 values, which a kit's login must not read.
     - name: Ask for a token

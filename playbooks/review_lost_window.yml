@@ -7,6 +7,7 @@
 #
 # vault_lost_window_sources  Files and backends with the audit log, such as [{name: nodes, type: audit_file, url: /root/audit-logs}].
 # vault_lost_window_vault  Connection and login options for the restored cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
+# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. It replaces the address.
 # vault_ask_token  Set to true to prompt for a token before a repair, as a recovery kit does.
 # vault_lost_window_recovery  Record of the recovery, or its directory. Default: the newest restore in ./vault-recovery and ./vault-failover,
 #   or in vault_recovery_directory and vault_failover_directory.
@@ -48,7 +49,7 @@
     __vault_lost_window_confirmation: "{{ vault_lost_window_confirm | default(__vault_lost_window_prompt.user_input) | default('') | string }}"
     __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
     __vault_lost_window_vault: >-
-      {{ vault_lost_window_vault | default({}) | custodes.security_dr.controller_connection
+      {{ vault_lost_window_vault | default({}) | combine(__vault_pod_route | default({})) | custodes.security_dr.controller_connection
       | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
   module_defaults:
     group/custodes.security_dr.vault: >-
@@ -60,6 +61,11 @@
       vars:
         known: [protect, overlap, look_back_days, max_requests_per_second]
       when: __vault_lost_window_options | difference(known) | length > 0
+
+    - name: Find the pods
+      ansible.builtin.import_tasks: tasks/find_pods.yml
+      vars:
+        __find_pods_vault: "{{ vault_lost_window_vault | default({}) }}"
 
     # The review needs that token too, so that the repair does not revoke it.
     - name: Ask for a token

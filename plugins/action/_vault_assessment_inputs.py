@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_
     read_kit,
     read_kit_without_secrets,
 )
+from ansible_collections.custodes.security_dr.plugins.filter._pod_route import pod_route
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores
@@ -23,11 +24,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     ConfigError,
     CustodesError,
     FileError,
+    KubectlError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import discovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.discovery import Backup
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import SHORT, VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -80,9 +83,16 @@ class ActionModule(Action):
         given = controller_connection(self._read("vault_assess_vault") or {}, environment=not self._is_in_kit)
         if not isinstance(given, dict):
             raise ConfigError("vault_assess_vault must be a dictionary with the options of the Vault modules.")
+        selection = list(map(self._read, VARIABLES))
         if not self._is_in_kit:
-            return given
+            return {**given, **pod_route(given, *selection)}
         kit = {name: self._read(name) for name in (discovery.KIT_CONNECTION, *discovery.KIT_LOGINS)}
+        # Without the short form, a lost StatefulSet is a result of the assessment, which still reads the stores.
+        try:
+            given.update(pod_route({**kit[discovery.KIT_CONNECTION], **given}, *selection))
+        except KubectlError:
+            if self._read(SHORT):
+                raise
         addresses = list(self._read_from_nodes("vault_api_addr").values())
         return discovery.connect_from_kit(given, kit, addresses, os.environ)
 

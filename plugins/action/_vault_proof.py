@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Mapping
+from contextlib import ExitStack
 from dataclasses import asdict, fields, replace
 from pathlib import Path
 from typing import Any
@@ -31,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import find_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
@@ -66,10 +68,18 @@ class ActionModule(Action):
         variables: dict[str, Any] = {}
         secrets: list[Any] = []
         host = to_plain((task_vars or {}).get("__vault_sandbox", {}).get("host", ""))
+        stack = ExitStack()
         try:
             variables = read_set((task_vars or {})["hostvars"]["localhost"], _VARIABLES)
-            request = _build_request(variables, servers, is_local=not host)
+            recovery, node = _read_recovery(variables), _read_node(variables.get("vault_secrets_node", {}))
+            lender = Lender.find(task_vars or {})
+            if not host:
+                node = lender.lend(stack, node) if lender else node
+                _require_program(node)
+                node = _ask_seal_secret(node)
+            request = _build_request(variables, servers, recovery, node)
             secrets = [
+                lender.loan.secrets if lender else [],
                 request.key_shares,
                 request.token,
                 request.node.seal_credentials,
@@ -78,21 +88,27 @@ class ActionModule(Action):
             ]
             Display().display("Restoring the newest snapshot on isolated nodes.")
             if host:
-                record = self._prove_on(Channel.open(self._low_level_execute_command, task_vars or {}, host), request)
+                channel = Channel.open(self._low_level_execute_command, task_vars or {}, host)
+                loan, programs = lender.pack(stack) if lender else ({}, {})
+                record = self._prove_on(channel, request, loan, programs)
             else:
                 record = prove(request, os.environ, stores_result=not self._task.check_mode)
             record = mask_values(record, [value for value in list_values(secrets) if len(value) >= 8])
             files = self._show(record, Path(controller_path(variables.get("vault_proof_directory") or ".")))
-        except (CustodesError, AnsibleError, ValueError) as error:
+        except (CustodesError, AnsibleError, OSError, ValueError) as error:
             return {"failed": True, "msg": hide(str(error), variables, secrets)}
+        finally:
+            stack.close()
         failure = find_failure(record)
         return {"changed": False, "files": files, **({"failed": True, "msg": failure} if failure else {})}
 
-    def _prove_on(self, channel: Channel, request: Request) -> dict[str, Any]:
+    def _prove_on(
+        self, channel: Channel, request: Request, loan: dict[str, Any], programs: dict[str, str]
+    ) -> dict[str, Any]:
         options = {"request": asdict(request), "stores_result": not self._task.check_mode}
         program = {"program": request.new_program} if "/" in request.new_program else {}
-        with uploaded(self._connection, channel.host.name, program) as uploads:
-            return channel.run("prove_recovery", {**options, **uploads})
+        with uploaded(self._connection, channel.host.name, program | programs) as uploads:
+            return channel.run("prove_recovery", {**options, **loan, **uploads})
 
     def _show(self, record: dict[str, Any], directory: Path) -> list[str]:
         for line, style in report.format_lines(record):
@@ -105,13 +121,8 @@ class ActionModule(Action):
 
 
 def _build_request(
-    variables: Mapping[str, Any], servers: Mapping[str, Mapping[str, Any]], *, is_local: bool
+    variables: Mapping[str, Any], servers: Mapping[str, Mapping[str, Any]], recovery: Settings, node: NodeOptions
 ) -> Request:
-    recovery = _read_recovery(variables)
-    node = _read_node(variables.get("vault_secrets_node", {}))
-    if is_local:
-        _require_program(node)
-        node = _ask_seal_secret(node)
     shares = find_key_shares(variables["vault_key_shares"]) if "vault_key_shares" in variables else _ask_key_shares()
     program, token = str(variables.get("vault_binary", "")), variables.get("vault_proof_token", "")
     if program and not shares and not token:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import Any
 
 from ansible.errors import AnsibleError
@@ -12,6 +13,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import Python
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import find_obstacle
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import to_bool
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.placement import ON_NODES
@@ -22,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sa
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
@@ -53,7 +56,12 @@ class ActionModule(Action):
             return {"failed": True, "msg": escape_line(str(error))}
 
     def _check(self) -> Result:
-        return {"obstacle": find_obstacle()}
+        obstacle = find_obstacle()
+        has_choice = not obstacle and self._variables["groups"].get("vault_restore_test")
+        lender = Lender.find(self._variables) if has_choice else None
+        if lender and (reason := lender.loan.find_obstacle(NodeOptions(), os.environ)):
+            obstacle = escape_line(f"it {reason}")
+        return {"obstacle": obstacle}
 
     def _survey(self) -> Result:
         channel = self._open_channel()

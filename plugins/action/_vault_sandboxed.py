@@ -1,21 +1,31 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a module that needs a sandbox, or its core on the host that _vault_sandbox has chosen."""
+"""Run a module that needs a sandbox, or its core on the host that _vault_sandbox has chosen.
+
+With the seal of a pod, the core runs in this process, because Ansible may write a module's options to disk.
+"""
 
 from __future__ import annotations
 
+import os
 from contextlib import ExitStack
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, EscrowError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import operations
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow, operations
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import Job, compare_snapshots
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sandbox_jobs import identify_live
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import MANIFEST_SUFFIX
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
@@ -26,6 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_sha
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender, explain_obstacle
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
@@ -56,14 +67,27 @@ class ActionModule(Action):
         args, variables = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1]), task_vars or {}
         module, given = args["module"], {**args["defaults"], **args["options"]}
         host = to_plain(variables.get("__vault_sandbox", {}).get("host"))
-        if not host:
+        is_default_place = host or variables["inventory_hostname"] == "localhost"
+        needs_node = module != "vault_snapshot_diff_info" or given.get("depth") == "objects"
+        try:
+            lender = Lender.find(variables) if is_default_place and needs_node else None
+        except (CustodesError, ValueError) as error:
+            return {"failed": True, "msg": str(error)}
+        if not host and not lender:
             return dict(self._execute_module(f"custodes.security_dr.{module}", given, task_vars=variables))
         allow_ssh(variables)
         secrets = [given.get(name) for name, rules in _MODULES[module].items() if rules.get("no_log")]
         secrets += list_login_secrets(given)
+        secrets += lender.loan.secrets if lender else []
         try:
-            channel = Channel.open(self._low_level_execute_command, variables, host)
-            result = self._run_on(channel, module, _validate(module, given), secrets)
+            options = _validate(module, given)
+            if lender and module == "vault_escrow_snapshot" and "vault_escrow_seal_type" not in variables:
+                options["seal_type"] = lender.loan.seal_type
+            if lender and not host:
+                result = self._run_here(lender, module, options, has_program="vault_escrow_binary" in variables)
+            else:
+                channel = Channel.open(self._low_level_execute_command, variables, host)
+                result = self._run_on(channel, module, options, secrets, lender)
         except (CustodesError, AnsibleError, OSError) as error:
             result = {"failed": True, "msg": str(error)}
         shown = mask_result(result, given, secrets)
@@ -71,11 +95,44 @@ class ActionModule(Action):
             Display().warning(note)
         return shown
 
-    def _run_on(self, channel: Channel, module: str, options: Options, secrets: list[Any]) -> Options:
+    def _run_here(self, lender: Lender, module: str, options: Options, *, has_program: bool) -> Options:
+        if module == "vault_escrow_snapshot":
+            return self._escrow_here(lender, options, options["vault_binary"] if has_program else "")
+        with ExitStack() as stack:
+            node = lender.lend(stack, NodeOptions.from_options(options))
+            if module == "vault_snapshot_diff_info":
+                sources = [([*map(open_store, stores)], name) for stores, name in operations.find_diff_sources(options)]
+                return compare_snapshots(sources, node, Selection(options["paths"]), os.environ)
+            log_in = partial(auth.session, Connection.from_options(options), options)
+            job = replace(Job.from_options(options, log_in, os.environ), node=node)
+            if module == "vault_secrets_compare":
+                return operations.compare_secrets(job, options)
+            return operations.restore_secrets(job, options, check_mode=self._task.check_mode)
+
+    def _escrow_here(self, lender: Lender, options: Options, program: str) -> Options:
+        own = {name: options[name] for name in ("seal_options", "seal_credentials")}
+        node, warnings = NodeOptions(vault_binary=program, **own), list[str]()
+        if not any(own.values()) and (obstacle := lender.loan.find_obstacle(node, os.environ)):
+            raise EscrowError(f"Cannot make the escrow snapshot. Nothing was started. {explain_obstacle(obstacle)}")
+        with ExitStack() as stack:
+            node = lender.lend(stack, node)
+            lent = {
+                "seal_options": node.seal_options,
+                "vault_binary": node.vault_binary or options["vault_binary"],
+                "extra_config": options["extra_config"] or node.extra_config + lender.loan.audit_config,
+            }
+            request = operations.build_escrow_request({**options, **lent}, warnings.append)
+            environ = os.environ if node.environment is None else {**node.environment, "PATH": os.environ["PATH"]}
+            result = escrow.run(request, environ, self._task.check_mode)
+        return {**result, "notes": [*warnings, *filter(None, [result["isolation_warning"]])]}
+
+    def _run_on(
+        self, channel: Channel, module: str, options: Options, secrets: list[Any], lender: Lender | None
+    ) -> Options:
         """Of the login to the live cluster, the host gets only the token. This adds the token to `secrets`."""
         request = {name: options[name] for name in _MODULES[module]}
-        files = {}
         with ExitStack() as stack:
+            loan, files = lender.pack(stack) if lender else ({}, {})
             if module in _WITH_LOGIN:
                 # The playbook writes the page of the comparison there.
                 make_directory(options["directory"])
@@ -89,7 +146,7 @@ class ActionModule(Action):
                 files.update(archive=options["snapshot"], manifest=options["snapshot"] + MANIFEST_SUFFIX)
             present = {name: path for name, path in files.items() if Path(path).is_file()}
             uploads = stack.enter_context(uploaded(self._connection, channel.host.name, present))
-            return channel.run(module, {**request, **uploads, "check_mode": self._task.check_mode})
+            return channel.run(module, {**request, **loan, **uploads, "check_mode": self._task.check_mode})
 
 
 def _validate(module: str, given: Options) -> Options:

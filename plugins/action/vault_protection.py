@@ -25,7 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recove
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, proof
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, pod_proof, proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.questions import ask_for_token
@@ -83,12 +83,19 @@ class ActionModule(Action):
             if args["step"] == "prepare":
                 return self._prepare(options)
             verdict = self._prove({**options, "key_shares": []} if self._task.check_mode else options)
-            text = _hide(verdict.text, options["store"], [options["key_shares"], options["login"].get("secret_id")])
-            return {**verdict._asdict(), "text": text, "changed": verdict.is_proven and bool(options["key_shares"])}
+            shares = options["key_shares"] or options.get("escrow", {}).get("key_shares")
+            text = _hide(verdict.text, options["store"], [shares, options["login"].get("secret_id")])
+            return {
+                **verdict._asdict(),
+                "text": text,
+                "changed": verdict.is_proven and bool(shares or options.get("pods")),
+            }
         finally:
             self.cleanup(force=True)
 
     def _prove(self, request: Mapping[str, Any]) -> proof.Verdict:
+        if request.get("pods"):
+            return pod_proof.prove(request, self, os.environ)
         if not request.get("runs_on_host"):
             return proof.prove(request, self, os.environ)
         try:

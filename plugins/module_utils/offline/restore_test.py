@@ -29,6 +29,7 @@ from ..base.errors import (
     ContentError,
     CustodesError,
     FileError,
+    NodeStartError,
     RestoredNodeError,
     VaultPermissionError,
 )
@@ -168,11 +169,14 @@ def skip_unless_due(settings: Settings) -> str:
     return reason
 
 
-def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = False) -> Report:
+def run(
+    settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = False, must_start: bool = True
+) -> Report:
     """Test the newest snapshot, write the state and the metrics, and return the report.
 
     Args:
         accept_loss: do not compare the number of secrets with the last run that passed.
+        must_start: if False, raise NodeStartError and record nothing, because the KMS need not accept this machine.
 
     Raises:
         BusyError: an operator uses the restored node. Nothing is recorded.
@@ -204,6 +208,8 @@ def run(settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = F
     except BusyError:
         raise
     except CustodesError as error:
+        if isinstance(error, NodeStartError) and not must_start:
+            raise
         report.update({"result": DAMAGED if isinstance(error, ContentError) else FAILED, "problem": str(error)})
     report["seconds"] = round(time.monotonic() - started)
     _publish(settings.stores, snapshot, report, _make_trial(settings, snapshot, report, checks))

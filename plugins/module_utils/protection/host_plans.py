@@ -194,6 +194,18 @@ class HostPlanner:
         return f"*-*-* {hour:02}:00:00"
 
 
+def describe_pod_proof(plan: Plan) -> Options:
+    """Return the part of the request that `pod_proof.prove` adds, or {} if it has no work."""
+    has_shares = bool(plan.answers.key_shares)
+    if plan.cluster.is_shamir:
+        has_work = has_shares and not plan.cluster.pod_obstacle
+    else:
+        has_work = plan.placement.place is Place.CONTROLLER and (plan.needs_proof or has_shares)
+    if not has_work or plan.site.check_mode:
+        return {}
+    return {"pods": plan.site.admin["kubernetes"], "escrow": _plan_proof(plan).escrow}
+
+
 def _plan_proof(plan: Plan) -> HostProof:
     store = plan.answers.stores[0]
     escrow = {

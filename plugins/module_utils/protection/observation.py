@@ -5,9 +5,10 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timezone
 from typing import Any, TypeVar
 
@@ -33,6 +34,7 @@ from ..vault.own_objects import RECOVERY, RESTORE_TEST, SNAPSHOT
 from . import access, storage
 from .host import Server
 from .nodes import find_nodes, read_members
+from .pod_proof import observe_pod
 from .site import Site
 from .storage import Options
 
@@ -78,6 +80,7 @@ class Cluster:
         server: the settings of a node that shows the seal.
         audit_logs: the files of the audit devices.
         voters: the IDs of the nodes that can become the leader.
+        pod_obstacle: why the controller cannot run the program and the seal of a pod, or "".
     """
 
     health: NodeHealth
@@ -87,6 +90,7 @@ class Cluster:
     audit_logs: Sequence[str]
     notes: Sequence[str]
     voters: Sequence[str] = ()
+    pod_obstacle: str = "no pod was read"
 
     @property
     def seal_type(self) -> str:
@@ -209,7 +213,11 @@ def observe_cluster(site: Site, reader: Reader) -> Cluster:
     servers = (host.facts["server"] for host in site.nodes)
     server = next((server for server in servers if seal_type in server.get("seals", {})), Server())
     voters = [peer["node_id"] for peer in peers if peer["voter"]]
-    return Cluster(health, nodes, len(peers), server, reader.read(_read_audit_logs) or [], notes, voters)
+    cluster = Cluster(health, nodes, len(peers), server, reader.read(_read_audit_logs) or [], notes, voters)
+    if not site.is_in_pods:
+        return cluster
+    server, obstacle = observe_pod(site.admin["kubernetes"], health.product, os.environ)
+    return replace(cluster, server=server, pod_obstacle=obstacle)
 
 
 def _read_members(reader: Reader) -> list[dict[str, Any]]:

@@ -27,6 +27,7 @@ class Place(Enum):
 
     TESTERS = auto()
     NODES = auto()
+    CONTROLLER = auto()
     NOWHERE = auto()
 
 
@@ -49,6 +50,8 @@ class Placement:
 
 def choose_placement(site: Site, cluster: Cluster, store: Options, tester_problems: Mapping[str, str]) -> Placement:
     """Return the placement. `tester_problems` has the reason why each tester cannot run the test, or ""."""
+    if site.is_in_pods and not cluster.is_shamir and all(tester_problems.values()):
+        return _place_on_controller(cluster, store, _describe(tester_problems))
     if site.testers:
         usable = [name for name, problem in tester_problems.items() if not problem]
         notes = _describe(tester_problems)
@@ -65,6 +68,19 @@ def choose_placement(site: Site, cluster: Cluster, store: Options, tester_proble
         reason = f"no standby node with the agent can run it, so it needs {_TESTERS}"
         return Placement(Place.NOWHERE, reason=reason, notes=_describe(problems))
     return Placement(Place.NODES, usable, provers, notes=_describe(problems))
+
+
+def _place_on_controller(cluster: Cluster, store: Options, notes: Sequence[str]) -> Placement:
+    if cluster.seal_type not in SEAL_TYPES:
+        reason = f"an isolated node cannot use the {cluster.seal_type} seal"
+    elif cluster.pod_obstacle:
+        reason = f"{cluster.pod_obstacle}. It needs {_TESTERS} that can use the seal"
+    elif store.get("age_recipients") and not store.get("age_identity"):
+        reason = "the controller needs age_identity in vault_store to decrypt the snapshot"
+    else:
+        note = f"No schedule repeats the proof. A nightly restore test needs {_TESTERS}."
+        return Placement(Place.CONTROLLER, provers=["the controller"], notes=[*notes, note])
+    return Placement(Place.NOWHERE, reason=reason, notes=notes)
 
 
 def find_tester_obstacle(host: Host, cluster: Cluster, node: Options, store: Options) -> str:
@@ -91,8 +107,6 @@ def _describe(problems: Mapping[str, str]) -> list[str]:
 def _find_cluster_obstacle(site: Site, cluster: Cluster, store: Options) -> str:
     if cluster.is_shamir:
         return "an unattended test cannot unseal a Shamir seal"
-    if site.is_in_pods:
-        return f"for Vault in Kubernetes, it needs {_TESTERS}"
     if not to_bool(site.settings.get(ON_NODES, True)):
         return f"{ON_NODES} is false, so it needs {_TESTERS}"
     if cluster.seal_type not in SEAL_TYPES:

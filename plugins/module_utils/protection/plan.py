@@ -120,6 +120,8 @@ class Plan:
             return ""
         if not self.cluster.threshold:
             return "the cluster has no recovery keys. The table below has the command that creates them"
+        if self.placement.place is Place.NOWHERE and self.site.is_in_pods:
+            return self.placement.reason
         if self.placement.place is Place.NOWHERE:
             return "no host runs the restore test. Use the playbook escrow_vault_snapshot"
         if self._lacks_shares:

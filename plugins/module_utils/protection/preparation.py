@@ -22,7 +22,7 @@ from ..vault.products import OPENBAO
 from . import access, agents, cronjob, log_archive, own_connection, proof, saved_agent, storage
 from .access import Logins
 from .former_hosts import plan_cleanup
-from .host_plans import HostPlanner, ask_test_node
+from .host_plans import HostPlanner, ask_test_node, describe_pod_proof
 from .kit_options import PREVIOUS, describe_kit
 from .observation import (
     LOGINS,
@@ -134,6 +134,8 @@ class Preparation:
             return f"the controller needs its own access to {storage.get_label(store)}"
         if store.get("age_recipients") and not store.get("age_identity"):
             return "the controller needs age_identity in vault_store to decrypt the snapshot"
+        if not cluster.pod_obstacle:
+            return ""
         source = find_source(self._site, cluster)
         return proof.find_obstacle(cluster.health.product, source.facts if source else None)
 
@@ -258,4 +260,5 @@ class Preparation:
             "key_shares": list(plan.answers.key_shares) if plan.share_use is ShareUse.PROOF else [],
             "missing": plan.missing_for_proof,
             "again": plan.proves_again,
+            **describe_pod_proof(plan),
         }

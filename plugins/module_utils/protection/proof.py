@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Prove the newest snapshot with the key shares of a Shamir seal."""
+"""Prove the newest snapshot with the key shares of a Shamir seal, or with the seal of a pod."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import os
 import platform
 import shutil
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Protocol
 
@@ -57,10 +58,12 @@ def find_obstacle(product: Optional[str], node: Optional[Facts]) -> str:
     return f"the controller needs the program {name} in its PATH{reason}"
 
 
-def prove(request: Mapping[str, Any], node: Optional[Node], environ: Mapping[str, str]) -> Verdict:
+def prove(
+    request: Mapping[str, Any], node: Optional[Node], environ: Mapping[str, str], lent: Optional[NodeOptions] = None
+) -> Verdict:
     """Return the verdict. Restore the newest snapshot if the `request` from `prepare` has key shares.
 
-    `node` is None on a host that has the store and the program itself.
+    `node` is None on a host that has the store and the program itself. `lent` has the program and the seal of a pod.
     """
     store = request["store"]
     try:
@@ -75,7 +78,7 @@ def prove(request: Mapping[str, Any], node: Optional[Node], environ: Mapping[str
     if standing.proof and not request.get("again"):
         name = standing.proof["snapshot"]["name"]
         return Verdict(f"Proven by an earlier restore test: {name} was restored on an isolated node.", is_proven=True)
-    if not request["key_shares"]:
+    if not request["key_shares"] and not lent:
         missing = request["missing"] or "no new restore test has passed"
         return Verdict(f"Not proven: {missing}. {standing.describe_failure()}".rstrip())
     if not history or history["newest_at"] < request["logins_since"]:
@@ -83,7 +86,7 @@ def prove(request: Mapping[str, Any], node: Optional[Node], environ: Mapping[str
     try:
         make_directory(get_default_directory())
         with temporary_directory(get_default_directory()) as directory:
-            report = _restore(request, node, history, directory, environ)
+            report = _restore(request, node, history, directory, environ, lent)
     except (CustodesError, OSError) as error:
         return Verdict(f"Not proven: {error}")
     if report["result"] != PASSED:
@@ -96,7 +99,12 @@ def prove(request: Mapping[str, Any], node: Optional[Node], environ: Mapping[str
 
 
 def _restore(
-    request: Mapping[str, Any], node: Optional[Node], history: History, directory: Path, environ: Mapping[str, str]
+    request: Mapping[str, Any],
+    node: Optional[Node],
+    history: History,
+    directory: Path,
+    environ: Mapping[str, str],
+    lent: Optional[NodeOptions],
 ) -> restore_test.Report:
     store, login, copy = request["store"], request["login"], directory / "store"
     name = history["newest"]
@@ -106,15 +114,16 @@ def _restore(
         for file in (name, name + MANIFEST_SUFFIX):
             node.fetch(f"{store['path']}/{file}", copy / file, as_root=True)
         write_record(open_store(str(copy)), sorted(history["trials"], key=lambda trial: trial["ended_at"]))
-    options = NodeOptions(
+    options = replace(
+        lent or NodeOptions(vault_binary=_find_program(request["programs"], node, directory)),
         key_shares=request["key_shares"],
         restored_role_id=login["role_id"],
         restored_secret_id=login["secret_id"],
         restored_mount_point=AUTH_MOUNT,
-        vault_binary=_find_program(request["programs"], node, directory),
     )
     stores = [open_store({**store, "path": str(copy)} if is_remote else store)]
-    report = restore_test.run(restore_test.Settings(stores, options, [CANARY], 100, directory / "state", None), environ)
+    settings = restore_test.Settings(stores, options, [CANARY], 100, directory / "state", None)
+    report = restore_test.run(settings, environ, must_start=not lent)
     for result in (get_restore_test_name(name) + MANIFEST_SUFFIX, EVIDENCE + MANIFEST_SUFFIX):
         if node and is_remote and (copy / result).exists():
             node.put(copy / result, f"{store['path']}/{result}")

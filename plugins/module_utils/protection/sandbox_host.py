@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
@@ -97,3 +97,25 @@ class SandboxHost:
             kept = {name: value for name, value in store.items() if value and name.startswith(("age_", "object_lock"))}
             adapted.append({**(own or store), **kept})
         return adapted
+
+    @property
+    def audit_config(self) -> str:
+        """The HCL for OpenBao's audit devices."""
+        return self.facts["server"].get("audit_config", "")
+
+
+@dataclass(frozen=True)
+class BorrowingHost(SandboxHost):
+    """A host of the restore test that uses the program and the seal of a pod. `lend` adds them to a node."""
+
+    lend: Callable[[NodeOptions], NodeOptions] = replace
+    lent_audit_config: str = ""
+
+    def adapt_node(self, given: NodeOptions) -> NodeOptions:
+        """See SandboxHost."""
+        return self.lend(super().adapt_node(given))
+
+    @property
+    def audit_config(self) -> str:
+        """See SandboxHost."""
+        return self.lent_audit_config

@@ -12,7 +12,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext
+from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -26,6 +26,7 @@ from ..offline import escrow, operations
 from ..offline.certificate import CRYPTOGRAPHY_IMPORT_ERROR
 from ..offline.local_server import run_program
 from ..offline.node_options import NodeOptions
+from ..offline.pod_loan import Loan, open_program_directory
 from ..offline.proof.bench import Request
 from ..offline.proof.run import prove
 from ..offline.sandbox import find_obstacle
@@ -40,7 +41,7 @@ from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.health import read_health
 from . import proof
-from .sandbox_host import SandboxHost
+from .sandbox_host import BorrowingHost, SandboxHost
 from .storage import Options
 
 ANSWER = "custodes-answer:"
@@ -147,7 +148,7 @@ def _make_escrow(host: SandboxHost, options: Options) -> Options:
     own: Options = {
         "stores": host.adapt_stores(options["stores"]),
         "vault_binary": node.vault_binary or options["vault_binary"],
-        "extra_config": options["extra_config"] or node.extra_config + host.facts["server"].get("audit_config", ""),
+        "extra_config": options["extra_config"] or node.extra_config + host.audit_config,
     }
     if not options["seal_credentials"]:
         own.update(seal_options=node.seal_options, seal_credentials=node.seal_credentials)
@@ -172,6 +173,22 @@ def _take_upload(upload: str, path: Path, mode: int) -> str:
     return str(path)
 
 
+def _open_host(stack: ExitStack, host: Options, options: Options) -> SandboxHost:
+    if "loan" not in options:
+        return SandboxHost(**host)
+    loan, programs = Loan(**options["loan"]), stack.enter_context(open_program_directory())
+    for name in options["lent_programs"]:
+        make_directory((programs / name).parent)
+        _take_upload(options[name], programs / name, 0o700)
+
+    def lend(node: NodeOptions) -> NodeOptions:
+        if obstacle := loan.find_obstacle(node, os.environ):
+            raise RestoredNodeError(f"This host {obstacle}. Nothing was started. Give it that access.")
+        return loan.add_seal(stack, loan.add_programs(node, programs), os.environ)
+
+    return BorrowingHost(**host, lend=lend, lent_audit_config=loan.audit_config)
+
+
 JOBS: dict[str, Callable[[SandboxHost, Options], Options]] = {
     "survey": _survey,
     "equip": _equip,
@@ -191,7 +208,9 @@ def main() -> None:
     request = load_json(sys.stdin.read())
     answer: Options
     try:
-        answer = {"result": JOBS[request["job"]](SandboxHost(**request["host"]), request["options"])}
+        with ExitStack() as stack:
+            host = _open_host(stack, request["host"], request["options"])
+            answer = {"result": JOBS[request["job"]](host, request["options"])}
     except (CustodesError, OSError) as error:
         answer = {"problem": str(error)}
     sys.stdout.write(f"\n{ANSWER}{json.dumps(answer)}\n")

@@ -41,6 +41,11 @@ for process in /proc/[0-9]*; do
   break
 done 2> /dev/null
 """
+_LIST_FILES = """
+for file in "$1"/*; do
+  if [ -f "$file" ]; then send "$file" < /dev/null; fi
+done
+"""
 _READ_FILES = """
 cd "$1"; shift
 for path; do
@@ -77,19 +82,25 @@ class PodServer:
         """Return the readable files at these paths, and those directly in these directories. Raises KubectlError."""
         return _receive(self.statefulset, self.pod, _READ_FILES, self.directory, *paths)
 
-    def copy_program(self, dest: Path) -> None:
-        """Copy the program out of the pod, and compare both checksums. Raises KubectlError and FileError."""
+    def list_plugins(self) -> list[str]:
+        """Return the paths of the files in the plugin directory. Raises KubectlError."""
+        if not (directory := self.config.get_text("plugin_directory")):
+            return []
+        return list(_receive(self.statefulset, self.pod, _LIST_FILES, os.path.join(self.directory, directory)))
+
+    def copy_program(self, path: str, dest: Path) -> None:
+        """Copy a program out of the pod, and compare both checksums. Raises KubectlError and FileError."""
         execute = partial(self.statefulset.execute, self.pod, timeout=COPY_TIMEOUT)
-        expected = execute('sha256sum < "$1"', self.program)[:64]
+        expected = execute('sha256sum < "$1"', path)[:64]
         with new_file(dest, sync=False) as file:
-            execute('cat "$1"', self.program, output=file)
+            execute('cat "$1"', path, output=file)
         digest = hashlib.sha256()
         with dest.open("rb") as copy:
             while chunk := copy.read(2**20):
                 digest.update(chunk)
             if digest.hexdigest() != expected:
                 raise KubectlError(
-                    f"Cannot copy {self.program} from the pod {self.pod}: the copy has the SHA-256 "
+                    f"Cannot copy {path} from the pod {self.pod}: the copy has the SHA-256 "
                     f"{digest.hexdigest()}, not {expected!r}. Nothing was started. Run this again."
                 )
             os.fchmod(copy.fileno(), 0o700)
