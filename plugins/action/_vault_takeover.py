@@ -20,8 +20,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     FileError,
     ProtectionError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit import namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_access import VARIABLE
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_takeover, takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import SPARE
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import LOGINS
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
@@ -57,7 +58,8 @@ class ActionModule(Action):
             return {"changed": False, "secrets": self._ask()}
         request = to_plain(self._templar.template(self._variables["__vault_takeover"]))
         try:
-            return {} if self._task.check_mode else self._prepare(request)
+            prepare = self._take_over_pods if request.get("kubernetes") else self._prepare
+            return {} if self._task.check_mode else prepare(request)
         except (CustodesError, AnsibleError, ValueError) as error:
             return {"problem": hide(str(error), request, [request.get(name) for name in _SECRETS])}
 
@@ -112,6 +114,30 @@ class ActionModule(Action):
             "problem": f"{work.problem} {updated['problem']}".strip(),
         }
 
+    def _take_over_pods(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        kit = CurrentKit(self._templar, self._variables)
+        if not (saved := namespace.read_namespace(kit.path)):
+            raise ProtectionError(takeover.Gap.KIT.value)
+        if not (password := kit.find_password(request.get("kit_password") or "")):
+            raise ProtectionError(takeover.Gap.PASSWORD.value)
+        variables = kit.read(password, request["note"]["cluster_id"])["variables"]
+        private = {
+            name: namespace.read_private(kit.path / name, partial(kit.decrypt, typed=password))
+            for name in (namespace.SECRET, namespace.CHART, namespace.VALUES)
+            if name == namespace.SECRET or (kit.path / name).exists()
+        }
+        options, objects = pod_takeover.plan_takeover(saved, private[namespace.SECRET], variables, request)
+        # If the user has changed the kit's password, all files must follow.
+        options["private_files"] = {**private, **options["private_files"]}
+        updated = _update(kit, password, options)
+        try:
+            if gaps := takeover.list_gaps(variables, has_writing_key="store_credentials" in request):
+                raise ProtectionError(" ".join(gap.value for gap in gaps))
+            return {**updated, "changed": True, "snapshot": pod_takeover.start_backups(objects, request)}
+        except CustodesError as error:
+            problem = hide(str(error), request, [objects[0]["stringData"]])
+            return {**updated, "problem": f"{problem} {updated['problem']}".strip()}
+
     def _read_site(self, request: Mapping[str, Any], kit: CurrentKit) -> Site:
         reader, hosts = SiteReader(self._templar, self._variables), []
         for name, node in request["nodes"].items():
@@ -129,6 +155,8 @@ class ActionModule(Action):
         prepared = to_plain(Registered.TAKEOVER.read(self._variables, "localhost"))
         hosts = prepared.get("hosts", ())
         installed = {host: to_plain(Registered.INSTALL.read(self._variables, host)) for host in hosts}
+        if "snapshot" in prepared:
+            installed = {"localhost": prepared}
         return {"changed": False, **summarize_takeover(prepared, installed)._asdict()}
 
 

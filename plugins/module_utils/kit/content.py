@@ -33,6 +33,7 @@ from ..stores.options import parse_stores
 from ..vault.seal import PUBLIC_OPTIONS
 from ..vault.sites import GROUPS
 from . import secrets as kit_secrets
+from .namespace import SavedNamespace
 from .servers import SavedServers
 
 
@@ -136,7 +137,8 @@ _RELATIVE_LINK = re.compile(r"!?\[(?P<text>[^][]*)\]\((?![a-z]+:)(?P<path>[^)#\s
 class Request:
     """The options of the module vault_recovery_kit. `hosts` has the variables of each host. Paths are absolute.
 
-    `site_b` names those of the hosts that are in the second site. Without `servers`, the kit keeps its own.
+    `site_b` names those of the hosts that are in the second site. `private_files` has the content of the encrypted
+    files of the namespace, by their names. Without these, `servers` or `namespace`, the kit keeps its own.
     """
 
     cluster_id: str
@@ -148,6 +150,8 @@ class Request:
     audit_logs: list[str] = field(default_factory=list)
     site_b: list[str] = field(default_factory=list)
     servers: SavedServers | None = None
+    namespace: SavedNamespace | None = None
+    private_files: Mapping[str, Any] = field(default_factory=dict)
 
 
 class Content:

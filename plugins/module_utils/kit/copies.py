@@ -14,6 +14,7 @@ from typing import Any
 from ..base.files import read_json
 from .content import INVENTORY
 from .location import MARKER
+from .namespace import CHART, SECRET, VALUES
 
 _VARIABLES = {
     "the store or its key": ("vault_recovery_store", "vault_escrow_stores"),
@@ -32,6 +33,8 @@ def take_fingerprint(path: Path, variables: Mapping[str, Any]) -> dict[str, str]
         "the nodes": written.get(INVENTORY),
         "the CA": {name: digest for name, digest in written.items() if name.endswith(".pem")},
         "the saved servers": written.get("servers.json"),
+        "the Helm release": [written.get(CHART), written.get(VALUES)],
+        "the Secret of the CronJob": written.get(SECRET),
     }
     texts = {subject: json.dumps(part, sort_keys=True, default=str) for subject, part in parts.items()}
     return {subject: hashlib.sha256(text.encode()).hexdigest() for subject, text in texts.items()}

@@ -23,7 +23,7 @@ from ..base.errors import FileError
 from ..base.files import explain, new_file, read_json
 from ..base.formats import check_format
 from ..base.paths import make_directory, remove_tree
-from . import servers
+from . import namespace, servers
 from .content import COLLECTION, PUBLIC_VARIABLES, UPDATE, VARIABLES, Content, Request, read_collection
 from .location import MARKER
 from .page import format_page
@@ -105,16 +105,18 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
     content, existing = Content(request), open_kit(path, cipher, request.cluster_id)
     recorded = existing.marker["files"] if existing else {}
     with _explaining(f"Cannot write the recovery kit {path}", "Fix that, and run this again."):
-        text = content.format_secrets(cipher.password)
-        # Each encryption has a new salt.
-        encrypted = _read(path / VARIABLES) if existing and existing.text == text else None
+        private = {name: namespace.format_private(one) for name, one in request.private_files.items()}
         texts = {servers.FILE: servers.format_servers(request.servers)} if request.servers else {}
+        if request.namespace:
+            texts[namespace.FILE] = namespace.format_namespace(request.namespace)
+        pods = request.namespace or namespace.recall_namespace(path)
         texts |= content.list_plain_files()
-        texts["README.md"] = format_page(content, request.servers or servers.recall_servers(path))
+        texts["README.md"] = format_page(content, request.servers or servers.recall_servers(path), pods)
         files = {
             **content.certificates,
+            **{name: _encrypt(path / name, one, cipher) for name, one in private.items()},
             **{name: one.encode() for name, one in texts.items()},
-            VARIABLES: encrypted or cipher.encrypt(text).encode(),
+            VARIABLES: _encrypt(path / VARIABLES, content.format_secrets(cipher.password), cipher),
         }
         identity = {"format": FORMAT, "cluster_id": request.cluster_id, "cluster_name": request.cluster_name}
         digests = {name: hashlib.sha256(data).hexdigest() for name, data in files.items()}
@@ -139,6 +141,14 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
                     _write(path / name, data)
     changes = [*pending, *(["collections"] if is_outdated else [])]
     return {"changed": bool(changes), "path": str(path), "files": sorted(changes), "notes": content.warnings}
+
+
+def _encrypt(file: Path, text: str, cipher: Cipher) -> bytes:
+    """Each encryption has a new salt, so a file with the same text keeps its content."""
+    current = _read(file)
+    if current and cipher.decrypt(current.decode(errors="replace")) == text:
+        return current
+    return cipher.encrypt(text).encode()
 
 
 def _format_marker(identity: Mapping[str, Any], digests: Mapping[str, str]) -> bytes:

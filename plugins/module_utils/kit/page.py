@@ -13,6 +13,7 @@ from ..node.saved_server import get_program_entry
 from ..pki.own_pki import list_sign_paths
 from ..stores.credentials import has_credentials
 from .content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
+from .namespace import SavedNamespace
 from .servers import SavedServers
 
 _COPY = f"collections/{COLLECTION}"
@@ -83,6 +84,24 @@ It asks all its questions before it changes a host. Answer `takeover` if the hos
 continue the backups, and this kit describes them. A `rehearsal` changes neither the store nor the kit, but needs hosts
 that cannot reach production or its databases. If the old servers still run, but are empty, omit `-i new-hosts`."""
 
+_ONTO_PODS = """\
+{deployment}
+
+    ansible-playbook recover-vault.yml
+
+Answer `takeover` if the pods replace production: the run then applies the CronJob, and ends when a Job has stored a
+snapshot. A `rehearsal` changes neither the store nor the kit, but needs pods that cannot reach production or its
+databases. Without a terminal, add `-e vault_recovery_takeover=true`."""
+_WITH_RELEASE = """\
+If the namespace {pods.namespace} is lost, run this command here. It names the kubectl context, offers to install the
+Helm release {pods.release} ({pods.chart}), and restores the newest snapshot. Update the kit after each helm upgrade."""
+_WITHOUT_RELEASE = """\
+This kit cannot install the server. {pods.obstacle}
+
+If the namespace {pods.namespace} is lost, first deploy the StatefulSet {pods.statefulset}{chart} with its Services and
+its configuration, for example by a sync in Argo CD. Do not initialize Vault. When the first pod runs, although it is
+not ready, run this command here."""
+
 _BLANK_ADDRESSES = """\
 A node uses its inventory name if that resolves on this machine and on all hosts, and otherwise its IP address.
 The recovery does not change DNS or a load balancer: point them to the new nodes afterward."""
@@ -101,14 +120,16 @@ Set KUBECONFIG to reach another Kubernetes cluster. For another namespace, State
 _NODE_ADDRESSES = "Add `-e vault_recovery_nodes=https://NODE:8200,https://NODE:8200`."
 
 
-def format_page(content: Content, saved: SavedServers) -> str:
+def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace | None = None) -> str:
     """Return the page. It is not encrypted, so it has no credential."""
     request, pods = content.request, content.variables.get("vault_recovery_kubernetes")
     has_optional = any(store["type"] in ("gcs", "azure") or "age_recipients" in store for store in content.stores)
     programs = " and ".join(sorted({f"{one['product']} {one['version']}" for one in saved.servers.values()}))
     of_hosts = _BLANK_ADDRESSES if saved.servers else _HOST_ADDRESSES
+    onto_hosts = _ONTO_BLANK_HOSTS.format(programs=programs) if saved.servers else _ONTO_NODES
+    namespace = namespace if pods else None
     return _PAGE.format(
-        recovery=_ONTO_BLANK_HOSTS.format(programs=programs) if saved.servers else _ONTO_NODES,
+        recovery=_describe_pods(namespace) if namespace else onto_hosts,
         name=request.cluster_name,
         id=request.cluster_id,
         seal=request.seal,
@@ -118,7 +139,7 @@ def format_page(content: Content, saved: SavedServers) -> str:
         login="only reads, and switches the sites" if request.site_b else "only reads",
         spare=" Its spare login takes snapshots." if "vault_protect_spare_auth" in content.variables else "",
         store_key=_describe_store_key(content),
-        needs="\n".join(f"- {need}" for need in _list_needs(content, saved)),
+        needs="\n".join(f"- {need}" for need in _list_needs(content, saved, namespace)),
         copy=_COPY,
         lock=LOCK,
         runbooks=RUNBOOKS,
@@ -131,6 +152,22 @@ def format_page(content: Content, saved: SavedServers) -> str:
         ),
         audit=_describe_audit_logs(content),
     )
+
+
+def _describe_pods(pods: SavedNamespace) -> str:
+    deployment = _WITHOUT_RELEASE if pods.obstacle else _WITH_RELEASE
+    chart = f" ({pods.chart})" if pods.chart else ""
+    return _ONTO_PODS.format(deployment=deployment.format(pods=pods, chart=chart))
+
+
+def _list_pod_needs(pods: SavedNamespace) -> Iterator[str]:
+    yield "A Kubernetes cluster that can pull the images, and provides volumes."
+    if not pods.obstacle:
+        yield "`helm` 3.13 or newer, and the permission to install the chart."
+    if pods.needs:
+        yield f"Before the recovery, the namespace {pods.namespace} and these objects: {', '.join(pods.needs)}."
+    if pods.cronjob_needs:
+        yield f"For the backups: {', '.join(pods.cronjob_needs)}."
 
 
 def _describe_sites(content: Content) -> str:
@@ -196,10 +233,13 @@ def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
         )
 
 
-def _list_needs(content: Content, saved: SavedServers) -> Iterator[str]:
+def _list_needs(content: Content, saved: SavedServers, namespace: SavedNamespace | None) -> Iterator[str]:
     yield "The kit's password. Ansible asks for it as `Vault password`."
-    yield from _list_blank_host_needs(saved) if saved.servers else _list_node_needs(content, saved)
-    if saved.servers and content.variables.get("vault_kit_store_credentials"):
+    if namespace:
+        yield from _list_pod_needs(namespace)
+    else:
+        yield from _list_blank_host_needs(saved) if saved.servers else _list_node_needs(content, saved)
+    if (saved.servers or namespace) and content.variables.get("vault_kit_store_credentials"):
         yield "For a takeover, a key with which the new nodes write to the store, unless they have a role."
     if pods := content.variables.get("vault_recovery_kubernetes"):
         names = ", ".join(f"{name} {value}" for name, value in pods.items())

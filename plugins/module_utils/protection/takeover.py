@@ -63,7 +63,9 @@ class Takeover(NamedTuple):
 
 def list_gaps(kit: Mapping[str, Any], *, has_writing_key: bool = False) -> list[Gap]:
     """Return what the variables of a kit lack for the agents of new hosts."""
-    gaps = [] if kit.get(LOGINS[SPARE]) else [Gap.SPARE_LOGIN]
+    # A CronJob keeps its own login.
+    has_login = kit.get(LOGINS[SPARE]) or kit.get("vault_recovery_kubernetes")
+    gaps = [] if has_login else [Gap.SPARE_LOGIN]
     needs_key = kit.get(KIT_KEY) and saved_agent.SavedAgent.from_kit(kit).has_key
     if needs_key and not has_writing_key:
         gaps.append(Gap.WRITING_KEY)

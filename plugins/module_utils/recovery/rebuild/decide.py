@@ -13,7 +13,7 @@ from ..engine.step import BaseStep, skip_passed
 from ..restore.decide import RESTORE
 from ..restore.progress import RestoreRun
 from ..restore.steps import Step as RestoreStep
-from .progress import RebuildRun
+from .progress import NamespaceRun, RebuildRun
 from .steps import Step
 
 
@@ -21,7 +21,8 @@ def decide(context: Context) -> BaseStep | None:
     """Return the restore's next step, unless a step of this package comes before it."""
     step = RESTORE.decide(context)
     if step is RestoreStep.INSPECT:
-        return next(skip_passed(_before_restore(context), context.run.done), step)
+        steps = _before_pods(context) if context.journal.get(NamespaceRun).kit else _before_restore(context)
+        return next(skip_passed(steps, context.run.done), step)
     if step is RestoreStep.WAIT_REDUNDANT:
         # Autopilot makes the nodes voters meanwhile.
         return next(skip_passed(_after_restore(context), context.run.done), step)
@@ -41,10 +42,27 @@ def _before_restore(context: Context) -> Iterator[Step]:
     if progress.reports and not context.run.check_mode:
         yield Step.ASK_SERVER_SECRETS
     if progress.installs:
-        yield from _build(context)
+        yield from _build(context, Step.INSTALL_SERVERS, Step.START_SERVERS)
 
 
-def _build(context: Context) -> Iterator[Step]:
+def _before_pods(context: Context) -> Iterator[Step]:
+    was_interrupted = context.state.get("rebuild", {}).get("is_installing")
+    installs = context.journal.get(NamespaceRun).missing_urls or was_interrupted
+    if installs:
+        yield Step.PLAN_RELEASE
+        if not context.run.check_mode:
+            yield Step.ASK_TO_INSTALL
+    if not context.run.check_mode:
+        yield Step.ASK_PURPOSE
+    if _moves_backups(context):
+        yield Step.ASK_TAKEOVER_KEYS
+    if installs:
+        yield from _build(context, Step.INSTALL_RELEASE, Step.AWAIT_PODS)
+    elif "rebuild" in context.state and not context.journal.may_have_changed_nodes():
+        yield Step.AWAIT_PODS
+
+
+def _build(context: Context, *changes: Step) -> Iterator[Step]:
     restore = context.journal.get(RestoreRun)
     if lacks_key_shares(context.run, context.settings):
         yield Step.ASK_SHARES_EARLY
@@ -56,8 +74,7 @@ def _build(context: Context) -> Iterator[Step]:
     if context.run.check_mode:
         yield Step.END_WITH_PLAN
         return
-    yield Step.INSTALL_SERVERS
-    yield Step.START_SERVERS
+    yield from changes
 
 
 def _after_restore(context: Context) -> Iterator[Step]:
@@ -70,7 +87,8 @@ def _after_restore(context: Context) -> Iterator[Step]:
 
 
 def _moves_backups(context: Context) -> bool:
-    return bool(context.takes_over and context.run.hosts)
+    has_agents = context.run.hosts or context.journal.get(NamespaceRun).kit
+    return bool(context.takes_over and has_agents)
 
 
 RECOVERY = RESTORE._replace(steps=(*RESTORE.steps, *Step), decide=decide)

@@ -27,7 +27,7 @@ from ..restore.risks import check_key_shares, find_risks
 from ..restore.snapshot_choice import make_downloads
 from . import questions
 from .program import choose_programs, find_program_problem, read_binary
-from .progress import RebuildRun
+from .progress import NamespaceRun, RebuildRun
 from .rewrite import describe_plan, list_old_urls
 from .survey import PROBE_SECONDS, plan_servers
 
@@ -169,16 +169,28 @@ def _iter_plan(context: Context) -> Iterator[str]:
         yield from (f"    {line}" for line in details)
     if uncertified := ", ".join(progress.list_uncertified()):
         yield f"  - Create private keys on {uncertified}, and start behind a temporary CA."
-    yield f"  - Restore {chosen.get('name') or chosen['path']}, taken {chosen.get('taken_at') or 'at an unknown time'}."
+    yield f"  - {describe_restore(context)}"
     yield from (f"    {line}" for line in describe_log(chosen, datetime.now(timezone.utc)))
     if uncertified and progress.own_pki and context.takes_over is not False:
         yield f"  - In a takeover, offer to let the mount {progress.own_pki['mount']} sign their certificates."
     for need in questions.list_open_needs(progress):
         yield f"  - You must enter {need['description']}."
+    yield from iter_purposes(context)
+    if context.takes_over is None:
+        yield "Without a terminal, the run is a rehearsal, unless vault_recovery_takeover is true."
+
+
+def describe_restore(context: Context) -> str:
+    """Return the plan's line about the snapshot."""
+    chosen = context.state["chosen"]
+    return f"Restore {chosen.get('name') or chosen['path']}, taken {chosen.get('taken_at') or 'at an unknown time'}."
+
+
+def iter_purposes(context: Context) -> Iterator[str]:
+    """Yield the plan's lines about a purpose that is still open."""
     if context.takes_over is None:
         yield f"In a takeover, {_TAKEOVER}"
         yield f"In a rehearsal, {_REHEARSAL}"
-        yield "Without a terminal, the run is a rehearsal, unless vault_recovery_takeover is true."
 
 
 def note_purpose(context: Context) -> None:
@@ -186,6 +198,8 @@ def note_purpose(context: Context) -> None:
     if context.takes_over is None and context.run.check_mode:
         return
     context.run.is_takeover = questions.is_takeover(context)
+    if context.takes_over and (source := context.journal.get(NamespaceRun).living_source):
+        raise RecoveryError(f"Cannot take over. {source} Stop the source cluster, or choose a rehearsal.")
     if context.takes_over and _describe_living_source(context):
         raise RecoveryError(
             "Cannot take over: the new hosts reach the source cluster, which still runs. Two clusters must not write "
@@ -193,6 +207,8 @@ def note_purpose(context: Context) -> None:
         )
     if context.takes_over:
         context.say([f"This run is a TAKEOVER: {_TAKEOVER}"])
+    elif context.takes_over is None:
+        context.say(["This run does not start the backups, because vault_recovery_takeover is not set."])
     else:
         context.say([f"This run is a REHEARSAL: {_REHEARSAL}"])
 

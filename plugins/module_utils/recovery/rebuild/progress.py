@@ -59,3 +59,25 @@ class RebuildRun(Stored):
     def list_uncertified(self) -> list[str]:
         """Return the hosts that need a certificate, and have none from the operator."""
         return [host for host, plan in self.plans.items() if plan["server"]["tls"] and not self.reports[host]["chain"]]
+
+
+@dataclass
+class NamespaceRun(Stored):
+    """It is empty unless the nodes are pods, and the kit has a `SavedNamespace`, which describes the other fields.
+
+    Attributes:
+        kit: the kit's directory.
+        missing_urls: the addresses of the pods, if their StatefulSet does not exist.
+        lost_context: the kit's context, if the run uses the current one because the kubeconfig lacks it.
+        living_source: a sentence, if the source cluster still runs in another place.
+    """
+
+    kit: str = ""
+    release: str = ""
+    chart: str = ""
+    needs: list[str] = field(default_factory=list)
+    cronjob_needs: list[str] = field(default_factory=list)
+    missing_urls: list[str] = field(default_factory=list)
+    lost_context: str = ""
+    living_source: str = ""
+    creates_namespace: bool = False

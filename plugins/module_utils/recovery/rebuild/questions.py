@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The questions of a recovery onto blank hosts, and their answers. A variable replaces each of them."""
+"""The questions of a recovery that builds its servers, and their answers. A variable replaces each of them."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from ...snapshot.passport import get_passport
 from ..engine.context import Context
 from ..engine.run import Question
 from ..engine.settings import PKI_TOKEN
-from .progress import RebuildRun
+from .progress import NamespaceRun, RebuildRun
 from .rewrite import has_seal
 
 SECRETS = "vault_recovery_server_secrets"
-_SEAL, _BINARY, _TAKEOVER = "seal", "binary", "takeover"
+_SEAL, _BINARY, _TAKEOVER, _INSTALL = "seal", "binary", "takeover", "install"
 
 
 def list_for_plan(context: Context) -> list[Question]:
@@ -40,9 +40,24 @@ def list_for_plan(context: Context) -> list[Question]:
     return questions
 
 
+def list_for_release(context: Context) -> list[Question]:
+    """Return the question whether to install the Helm release."""
+    progress, pods = context.journal.get(NamespaceRun), context.run.kubernetes or {}
+    text = f"Install the release {progress.release} in the context {pods.get('context', 'of this pod')}? Type yes or no"
+    question = Question(name=_INSTALL, text=text, is_secret=False, choices=["yes", "no"])
+    return [question] if context.takes_over is None or progress.lost_context else []
+
+
+def may_install(context: Context) -> bool:
+    """Return whether the operator has agreed to the installation, or has set the purpose of the run instead."""
+    answer = context.settings.typed.get(_INSTALL)
+    return context.takes_over is not None if answer is None else answer == "yes"
+
+
 def list_for_purpose(context: Context) -> list[Question]:
     """Return the question whether the new cluster replaces production."""
-    text = "Type takeover if these hosts replace production, or type rehearsal"
+    nodes = "pods" if context.run.kubernetes else "hosts"
+    text = f"Type takeover if these {nodes} replace production, or type rehearsal"
     question = Question(name=_TAKEOVER, text=text, is_secret=False, choices=[_TAKEOVER, "rehearsal"])
     return [question] if context.takes_over is None else []
 
@@ -124,9 +139,10 @@ def get_binary(context: Context) -> str:
     return os.path.expanduser(context.settings.binary or context.settings.typed.get(_BINARY) or "")
 
 
-def is_takeover(context: Context) -> bool:
-    """Return whether the operator has typed that the hosts replace production."""
-    return context.settings.typed.get(_TAKEOVER) == _TAKEOVER
+def is_takeover(context: Context) -> bool | None:
+    """Return whether the operator has typed that the nodes replace production. Existing pods may leave that open."""
+    answer = context.settings.typed.get(_TAKEOVER)
+    return None if answer is None and context.run.kubernetes else answer == _TAKEOVER
 
 
 def get_pki_token(context: Context) -> str:

@@ -1,22 +1,24 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The steps that a restore gains on blank hosts and in a takeover. decide.py says when each is needed."""
+"""The steps that a restore gains without servers and in a takeover. decide.py says when each is needed."""
 
 from __future__ import annotations
 
 from ..common import end_steps, prompts
 from ..engine.step import BaseStep, Interview, OnHosts, Tasks, Work
 from ..restore import escrow_steps, preflight_steps
-from . import certificate_steps, host_steps, plan_steps, questions, takeover_steps
+from . import certificate_steps, host_steps, namespace_steps, plan_steps, questions, takeover_steps
 
 
 class Step(BaseStep):
-    """No run goes back in this list. All questions come before INSTALL_SERVERS, which is the first change."""
+    """No run goes back in this list. All questions come before the installation, which is the first change."""
 
     PREPARE_SERVERS = Work(2, plan_steps.prepare)
     ASK_FOR_PLAN = Work(2, need=Interview(questions.list_for_plan))
     PLAN_SERVERS = Work(2, plan_steps.plan)
+    PLAN_RELEASE = Work(2, namespace_steps.plan)
+    ASK_TO_INSTALL = Work(2, namespace_steps.check_consent, Interview(questions.list_for_release))
     ASK_PURPOSE = Work(2, plan_steps.note_purpose, Interview(questions.list_for_purpose))
     ASK_TAKEOVER_KEYS = Work(2, need=Tasks(lambda _context: {}, lambda settings: settings.has_takeover_keys))
     ASK_SERVER_SECRETS = Work(2, plan_steps.check_secrets, Interview(questions.list_for_secrets))
@@ -32,6 +34,8 @@ class Step(BaseStep):
         OnHosts("Install the servers", host_steps.request_install, host_steps.intend_install),
     )
     START_SERVERS = Work(2, host_steps.note_start, OnHosts("Start the new servers", host_steps.request_start))
+    INSTALL_RELEASE = Work(2, namespace_steps.install)
+    AWAIT_PODS = Work(2, namespace_steps.await_pods)
 
     SIGN_CERTIFICATES = Work(6, certificate_steps.sign)
     REPLACE_CERTIFICATES = Work(

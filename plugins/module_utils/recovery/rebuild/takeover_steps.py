@@ -10,6 +10,7 @@ from typing import Any
 from ..common.backup_steps import PROTECT
 from ..engine.context import Context
 from ..engine.facts import Backups
+from ..restore.succession import describe_restore
 
 
 def describe_takeover(context: Context) -> dict[str, Any]:
@@ -18,7 +19,10 @@ def describe_takeover(context: Context) -> dict[str, Any]:
     run, settings = context.run, context.settings
     units = {host: known.get("unit", "") for host, known in run.host_settings.items()}
     nodes = {host: {"url": url, "service": units.get(host, "")} for url, host in run.hosts.items()}
-    return {"nodes": nodes, "ca_cert": settings.ca_cert, "tls_server_name": settings.tls_server_name}
+    request = {"nodes": nodes, "ca_cert": settings.ca_cert, "tls_server_name": settings.tls_server_name}
+    if run.kubernetes:
+        return {**request, "kubernetes": run.kubernetes, "urls": run.nodes, "note": describe_restore(context)}
+    return request
 
 
 def note_takeover(context: Context) -> None:
@@ -27,7 +31,7 @@ def note_takeover(context: Context) -> None:
     sentences = [f"The store has the new snapshot {result['snapshot']}."] if result["snapshot"] else []
     if result["problem"]:
         sentences += [result["problem"], f"To finish the takeover, run {PROTECT}."]
-    elif "rebuild" in context.state:
+    elif "rebuild" in context.state and context.run.hosts:
         sentences.append("The logins of the lost hosts stay valid until you run protect-vault.yml.")
     detail = context.hide(" ".join([*sentences, *result["notes"]]))
     backups = Backups(running=bool(result["snapshot"]), detail=detail)

@@ -1,0 +1,111 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read a Helm release from its Secret, and install it again. The functions raise KubectlError."""
+
+from __future__ import annotations
+
+import base64
+import gzip
+import io
+import json
+import re
+import subprocess
+import tarfile
+import tempfile
+import zlib
+from collections.abc import Mapping
+from typing import IO, Any
+
+from ..base.command_output import hide_in_output
+from ..base.errors import KubectlError
+from ..base.redaction import list_values, mask_values
+from ..base.text import shorten_output
+from .kubectl import Kubectl
+
+_INSTALL_SECONDS = 300
+_LABEL = "installed-by=custodes"
+_MIN_SECRET_LENGTH = 8
+
+
+def read_release(kubectl: Kubectl, name: str) -> dict[str, Any]:
+    """Return the deployed revision, with ``chart``, ``manifest`` and its values in ``config``, or {}.
+
+    After ``helm install --wait`` has timed out on sealed pods, there is only a failed revision, which counts then.
+    """
+    for status in ("deployed", "failed"):
+        found = kubectl.get("secrets", f"--selector=owner=helm,name={name},status={status}", schema=dict)
+        if secrets := (found or {}).get("items"):
+            return _decode(max(secrets, key=lambda secret: int(secret["metadata"]["labels"]["version"])))
+    return {}
+
+
+def _decode(secret: Mapping[str, Any]) -> dict[str, Any]:
+    try:
+        packed = base64.b64decode(base64.b64decode(secret["data"]["release"]))
+        return dict(json.loads(gzip.decompress(packed)))
+    except (KeyError, ValueError, OSError, EOFError, zlib.error) as error:
+        name = secret["metadata"]["name"]
+        raise KubectlError(f"Cannot read the Secret {name} as a Helm release ({type(error).__name__}).") from None
+
+
+def list_subcharts(release: Mapping[str, Any]) -> list[str]:
+    """Return the charts that the release uses, but that Helm does not store with it."""
+    declared = [one["name"] for one in release["chart"]["metadata"].get("dependencies") or ()]
+    rendered = re.findall(r"(?m)^# Source: [^/\n]+/charts/([^/\n]+)/", release["manifest"])
+    return sorted({*declared, *rendered})
+
+
+def discard_interrupted(kubectl: Kubectl, name: str) -> None:
+    """Delete the revision of a killed `install`, which blocks Helm. The next revision adopts its objects."""
+    selector = f"owner=helm,name={name},{_LABEL},status in (pending-install,pending-upgrade)"
+    kubectl.run("delete", "secrets", f"--selector={selector}", "--wait=false")
+
+
+def install(kubectl: Kubectl, name: str, chart: Mapping[str, Any], values: Any, *, creates_namespace: bool) -> None:
+    """Install or upgrade a release without its hooks, which could initialize Vault."""
+    options = {"kubeconfig": kubectl.kubeconfig, "kube-context": kubectl.context, "namespace": kubectl.namespace}
+    command = ["helm", "upgrade", "--install", "--no-hooks", "--values=-", f"--labels={_LABEL}"]
+    command += [f"--{option}={value}" for option, value in options.items() if value]
+    if creates_namespace:
+        command.append("--create-namespace")
+    failure = f"'helm upgrade --install {name}' failed in the namespace {kubectl.namespace}"
+    # The chart's own values can have secrets, too. This file has no name, so not even a kill leaves it behind.
+    with tempfile.TemporaryFile() as archive:
+        _pack(chart, archive)
+        try:
+            # pylint: disable-next=ansible-bad-function
+            result = subprocess.run(
+                [*command, name, f"/dev/fd/{archive.fileno()}"],
+                input=_format(values),
+                capture_output=True,
+                pass_fds=[archive.fileno()],
+                timeout=_INSTALL_SECONDS,
+                check=False,
+            )
+        except subprocess.TimeoutExpired:
+            raise KubectlError(f"{failure}: no result within {_INSTALL_SECONDS} s.") from None
+    if result.returncode != 0:
+        secrets = [value for value in list_values(values) if len(value) >= _MIN_SECRET_LENGTH]
+        output = hide_in_output(mask_values(result.stderr.decode(errors="replace"), secrets))
+        reason = shorten_output(" ".join(output.split())) or f"exit code {result.returncode}"
+        raise KubectlError(f"{failure}: {reason.rstrip('.')}.")
+
+
+def _pack(chart: Mapping[str, Any], archive: IO[bytes]) -> None:
+    entries = [*chart["templates"], *(chart.get("files") or ())]
+    files = {"Chart.yaml": _format(chart["metadata"]), "values.yaml": _format(chart.get("values") or {})}
+    files.update({entry["name"]: base64.b64decode(entry["data"] or "") for entry in entries})
+    if chart.get("schema"):
+        files["values.schema.json"] = base64.b64decode(chart["schema"])
+    with tarfile.open(fileobj=archive, mode="w:gz") as tar:
+        for name, content in files.items():
+            member = tarfile.TarInfo(f"chart/{name}")
+            member.size = len(content)
+            tar.addfile(member, io.BytesIO(content))
+    archive.seek(0)
+
+
+def _format(value: Any) -> bytes:
+    """JSON is YAML, except for its escapes of surrogate pairs."""
+    return json.dumps(value, ensure_ascii=False).encode()
