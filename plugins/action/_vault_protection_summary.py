@@ -5,18 +5,22 @@
 
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+import yaml
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_assessment_report import show
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import recall_namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import Results, summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
@@ -83,10 +87,23 @@ class ActionModule(Action):
     def _write_kit(self) -> dict[str, Any]:
         plan = self._plan
         kit = CurrentKit(self._templar, self._variables, plan.kit_directory)
-        result = kit.write(plan.kit_password, plan.kit, check_mode=self._task.check_mode)
+        options, of_namespace = self._add_namespace(kit.path)
+        result = kit.write(plan.kit_password, options, check_mode=self._task.check_mode)
         earlier = self._variables.get("__save_servers_written", {}).get("notes", ())
-        notes = [*kit.advise_on_copies(plan.kit_password, plan.kit_before), *earlier, *result["notes"]]
+        notes = [*kit.advise_on_copies(plan.kit_password, plan.kit_before), *earlier, *result["notes"], *of_namespace]
         return {**result, "notes": list(dict.fromkeys(notes))}
+
+    def _add_namespace(self, kit: Path) -> tuple[dict[str, Any], list[str]]:
+        """Return the kit's options, and notes. The backups work without the saved namespace."""
+        options = self._plan.kit
+        job = to_plain(self._variables.get("__vault_protect_prepared", {}).get("cronjob"))
+        if not job:
+            return options, []
+        try:
+            manifest = Path(controller_path(job["variables"]["vault_snapshot_kubernetes_manifest"])).read_text("utf-8")
+            return saved_namespace.capture(options, manifest, json.loads(job["secret"]), recall_namespace(kit), _parse)
+        except (CustodesError, OSError) as error:
+            return options, [f"The kit lacks the current Helm release and CronJob. {error}"]
 
     def _assess(self) -> dict[str, Any]:
         plan, args = self._plan, self._args
@@ -105,3 +122,11 @@ class ActionModule(Action):
         hosts, hostvars = [*sites["hosts"], *sites["standby_hosts"]], self._variables["hostvars"]
         addresses = {host: read_set(hostvars[host], ["vault_api_addr"]).get("vault_api_addr", "") for host in hosts}
         return {**sites, "addresses": addresses, "inspections": self._collect(Registered.VERIFY)}
+
+
+def _parse(manifest: str) -> list[dict[str, Any]]:
+    try:
+        return list(filter(None, yaml.load_all(manifest, getattr(yaml, "CSafeLoader", yaml.SafeLoader))))
+    except yaml.YAMLError as error:
+        # The error quotes a line, which may have a secret.
+        raise ProtectionError(f"Cannot read a manifest as YAML ({type(error).__name__}).") from None

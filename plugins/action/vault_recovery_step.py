@@ -24,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import read_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
@@ -40,8 +41,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
     Settings,
     normalize_lists,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import survey
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import RebuildRun
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import namespace_steps, survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import (
+    NamespaceRun,
+    RebuildRun,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import is_in_date_folder
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
     STORES_SPEC,
@@ -58,6 +62,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environ
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import Route
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
@@ -109,6 +114,8 @@ class ActionModule(Action):
             begun = self._begin(settings, previous, args["answers"], task_vars or {})
             through = args["through"] or previous["through"]
             if isinstance(begun, Context):
+                if kit := begun.journal.get(NamespaceRun).kit:
+                    begun.decrypt = CurrentKit(self._templar, task_vars or {}, kit).decrypt
                 for url, host in begun.run.hosts.items():
                     Route.detour.assign(url, host)
                 return procedures.advance(begun, through, args["answers"])
@@ -143,7 +150,9 @@ class ActionModule(Action):
 
         if hosts := discovery.list_hosts_to_ask(settings):
             return {"is_discovering": True, "request": discovery.request_reports(hosts, hostvars)}
-        context = opening.start(settings, terminal, self._task.check_mode)
+        settings, pods = _survey_namespace(settings, variables)
+        context = opening.start(settings, terminal, self._task.check_mode, pods.missing_urls)
+        context.journal.put(pods)
         context.journal.put(rebuild)
         return context
 
@@ -191,6 +200,22 @@ def _read_saved_servers(variables: Mapping[str, Any]) -> SavedServers:
     except CustodesError as error:
         Display().warning(f"This recovery needs running servers, because it cannot build them. {error}")
         return SavedServers()
+
+
+def _survey_namespace(settings: Settings, variables: Mapping[str, Any]) -> tuple[Settings, NamespaceRun]:
+    kit, saved = find_kit(variables.get("ansible_inventory_sources", ())), None
+    if kit and settings.kubernetes and not settings.quorum:
+        try:
+            saved = read_namespace(kit)
+        except CustodesError as error:
+            Display().warning(f"This recovery needs running pods, and does not start the backups. {error}")
+    if not (kit and saved):
+        return settings, NamespaceRun()
+    settings, pods = namespace_steps.survey(settings, kit, saved)
+    if pods.lost_context:
+        current = settings.kubernetes["context"]
+        Display().warning(f"The kubeconfig lacks the kit's context {pods.lost_context}, so this run uses {current}.")
+    return settings, pods
 
 
 def is_outside_store(snapshot: str) -> bool:

@@ -55,12 +55,20 @@ class CurrentKit:
 
     def find_password(self, typed: str = "") -> str:
         """Return the first password that opens the kit: `typed`, vault_kit_password, or the kit's own. Otherwise ""."""
-        stored = recall_password(self._read_variable(SECRETS) or {})
-        for password in filter(None, (typed, self._read_variable("vault_kit_password"), stored)):
+        for password in self._list_passwords(typed):
             with suppress(ConfigError, FileError):
-                if open_kit(self.path, VaultCipher(self._templar, str(password))):
-                    return str(password)
+                if open_kit(self.path, VaultCipher(self._templar, password)):
+                    return password
         return ""
+
+    def _list_passwords(self, typed: str) -> list[str]:
+        stored = recall_password(self._read_variable(SECRETS) or {})
+        return [str(one) for one in (typed, self._read_variable("vault_kit_password"), stored) if one]
+
+    def decrypt(self, content: str, typed: str = "") -> str | None:
+        """Return the text of an encrypted file, or None if no password of `find_password` opens it."""
+        texts = (VaultCipher(self._templar, password).decrypt(content) for password in self._list_passwords(typed))
+        return next(filter(None, texts), None)
 
     def list_takeover_gaps(self, typed_password: str = "", *, has_writing_key: bool = False) -> list[Gap]:
         """Return what a takeover onto new hosts lacks. Raises FileError."""

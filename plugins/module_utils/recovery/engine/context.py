@@ -73,6 +73,7 @@ class Context:
         outcome: fields for the result of the call.
         cleanup: runs at the end of the call.
         tokens: root tokens that this call has generated or read. Messages must not show them.
+        decrypt: returns the text of an encrypted file of the kit, or None.
     """
 
     settings: Settings
@@ -82,6 +83,7 @@ class Context:
     outcome: dict[str, Any] = field(default_factory=dict)
     cleanup: ExitStack = field(default_factory=ExitStack)
     tokens: list[str] = field(default_factory=list, repr=False)
+    decrypt: Callable[[str], str | None] = field(default=lambda _content: None, repr=False)
 
     def use_facts(self) -> None:
         """Replace the settings that this recovery has outdated: the CA of the nodes, and the latest snapshot."""

@@ -33,8 +33,10 @@ class Rebuild(TypedDict, total=False):
         ca_file: the file in the recovery directory that verifies the nodes, or "" for the system's CAs.
         temporary_ca, chains, requests: empty unless hosts have temporary certificates.
         actions: what the operator must do about the certificates.
+        is_installing: Helm has begun to install the release of the pods, and has not finished.
     """
 
+    is_installing: bool
     has_seal: bool
     ca_file: str
     temporary_ca: str

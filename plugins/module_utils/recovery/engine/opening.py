@@ -35,12 +35,20 @@ class Opened(NamedTuple):
     lock: dict[str, Any] | None
 
 
-def start(settings: Settings, terminal: Terminal, check_mode: bool = False) -> Context:
-    """Lock the directory, and start a run of a new or an interrupted recovery. Raises CustodesError."""
+def start(
+    settings: Settings, terminal: Terminal, check_mode: bool = False, missing_pods: Sequence[str] = ()
+) -> Context:
+    """Lock the directory, and start a run of a new or an interrupted recovery. Raises CustodesError.
+
+    `missing_pods` has the addresses of the pods, if the run installs their StatefulSet.
+    """
     settings.check()
     kubernetes = None
     members = [host.url for host in settings.hosts]
-    if settings.kubernetes:
+    if missing_pods:
+        kubernetes = {name: value for name, value in settings.kubernetes.items() if value}
+        members = list(missing_pods)
+    elif settings.kubernetes:
         statefulset = open_statefulset(settings.kubernetes)
         statefulset.check_recoverable(quorum=settings.quorum)
         kubernetes = dict(statefulset.options)

@@ -20,18 +20,18 @@ from .progress import RestoreRun
 def request_backups(context: Context) -> list[Operation]:
     """Ask the hosts to test their agents. Only production gets the note, so that a copy gains nothing."""
     if context.takes_over:
-        return request_check(context, note=_describe_restore(context))
+        return request_check(context, note=describe_restore(context))
     reports = context.journal.get(RestoreRun).reports
     without_agent = [host for host, report in reports.items() if report.get("has_agent") is False]
     may_be_copy = context.takes_over is False or context.settings.origin_isolated
     # An agent that has survived shows that these hosts are production's own.
     has_survivor = any(report.get("has_agent") for report in reports.values())
     if has_survivor and not may_be_copy:
-        return request_check(context, note=_describe_restore(context))
+        return request_check(context, note=describe_restore(context))
     return request_check(context, skipped=without_agent)
 
 
-def _describe_restore(context: Context) -> dict[str, Any]:
+def describe_restore(context: Context) -> dict[str, Any]:
     """Return the fields of a `RestoreNote`, without the time."""
     snapshot = context.state.get("snapshot") or context.state["chosen"]
     source = identify(snapshot.get("manifest") or Manifest())
