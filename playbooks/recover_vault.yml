@@ -6,8 +6,9 @@
 # The playbook restores the latest snapshot, and asks for the key shares or a token if it needs them. To restore another
 # snapshot, set vault_recovery_snapshot to its name, its time or its path.
 #
-# In a recovery kit, the playbook first installs the saved servers if the hosts are blank. If you answer that they replace
-# production, it also restarts the backups, and updates the kit. See docs/guides/recovery.md.
+# In a recovery kit, the playbook first installs the saved servers if the hosts are blank, or the saved Helm release if the
+# StatefulSet is missing. If you answer that the nodes replace production, it also restarts the backups, and updates the kit.
+# See docs/guides/recovery.md.
 #
 #   ansible-playbook -i new-hosts recover-vault.yml
 #

@@ -28,7 +28,8 @@ attributes:
 options:
   step:
     description:
-      - V(prepare) updates the kit, and returns the plan of each host. The task must set C(no_log).
+      - V(prepare) updates the kit, and returns the plan of each host. For pods, it runs the CronJob.
+        The task must set C(no_log).
       - V(report) collects the results of the hosts.
     type: str
     required: true

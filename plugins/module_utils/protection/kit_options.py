@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from ..kit.content import Content, Request
-from ..stores.credentials import has_credentials
 from ..vault.connection import Connection
 from ..vault.own_objects import CANARY, RECOVERY
 from . import saved_agent, storage
@@ -89,7 +88,7 @@ def _list_access(plan: Plan, logins: Logins, connection: Connection) -> Options:
 
 def _list_agent(plan: Plan, hosts: Mapping[str, HostPlan]) -> Options:
     if plan.site.is_in_pods:
-        return {saved_agent.AGENT: {"has_key": has_credentials(plan.answers.stores[0])}}
+        return saved_agent.save_cronjob(plan.site, plan.answers.stores[0])
     if hosts and plan.site.agents:
         return saved_agent.save(plan.site, hosts, plan.answers.stores[0])
     return {name: plan.answers.kit.get(name) for name in (saved_agent.AGENT, saved_agent.HEARTBEAT)}

@@ -11,7 +11,7 @@ from typing import Any
 
 from ..backup.recovery_kit import drop_backup_options
 from ..stores.credentials import has_credentials
-from . import agents, storage
+from . import agents, cronjob, storage
 from .agent_settings import PREFIX, Agent
 from .nodes import Host
 from .placement import ON_NODES
@@ -77,6 +77,13 @@ def save(site: Site, plans: Mapping[str, HostPlan], first_store: Options) -> Opt
     # This file is lost with the host.
     heartbeat.pop("ca_cert", None)
     return {AGENT: asdict(saved), HEARTBEAT: heartbeat}
+
+
+def save_cronjob(site: Site, first_store: Options) -> Options:
+    """Return the variables of the kit for a cluster in Kubernetes."""
+    names = [f"{PREFIX}kubernetes_{name}" for name in cronjob.VARIABLES if name != "manifest"]
+    variables = {name: site.settings[name] for name in names if name in site.settings}
+    return {AGENT: asdict(SavedAgent(variables, has_key=has_credentials(first_store)))}
 
 
 def _select_backup_options(store: Mapping[str, Any]) -> Options:

@@ -113,6 +113,7 @@ argument_specs:
         description: >-
           Whether the nodes replace production. In a recovery kit, V(true) installs their agents, and updates the kit. V(false) is for a rehearsal
           or a copy, and changes neither the store nor the kit. On blank hosts, the default is to ask, and V(false) without a terminal.
+          For pods, the default is to ask, too. If their StatefulSet is missing, both values allow the installation of the kit's Helm release.
         type: bool
         version_added: 1.2.0
       vault_recovery_seal_lost:

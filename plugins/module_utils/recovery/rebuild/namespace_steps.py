@@ -170,13 +170,12 @@ def await_pods(context: Context) -> None:
     if context.journal.get(NamespaceRun).missing_urls not in ([], list(pods.urls.values())):
         raise RecoveryError("The release has other pods than the kit has recorded. Run this again to use them.")
     deadline = time.monotonic() + timeout
-    for url in context.nodes if pods.parallel else context.nodes[:1]:
+    for url in context.nodes[:1] if pods.starts_in_order else context.nodes:
         name = pods.find_pod(url)
-        while get_phase(_look_up(pods.kubectl, f"pod/{name}")) != "Running" and time.monotonic() < deadline:
-            time.sleep(1)
         try:
+            pods.wait_running(name, max(0, round(deadline - time.monotonic())))
             wait_for(context.pollers([url]), "reachable", max(0, deadline - time.monotonic()), interval=1)
-        except VaultError as error:
+        except (KubectlError, VaultError) as error:
             reason = " ".join(_iter_reasons(context, name)) or str(error)
             raise RecoveryError(
                 f"Cannot reach the server in the pod {name}. {reason} Fix that, or allow more than {timeout:g} s "
