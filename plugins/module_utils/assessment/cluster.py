@@ -42,6 +42,7 @@ from ..vault.route import open_socket
 from ..vault.survey import Survey
 from .facts import Certificate, Cluster, Login, Mount, Unknown, Voters
 from .places import PORTABLE_SEALS
+from .pods import observe_pods
 from .raft import AUTOPILOT, read_voters
 from .stores import MAX_DOWNLOAD
 
@@ -77,13 +78,15 @@ def observe_cluster(
         # Raft knows only the cluster port of a node. Nodes usually have the same API port as their leader.
         hosts = cluster.voters.hosts if isinstance(cluster.voters, Voters) else ()
         urls += [leader, *(f"{urlsplit(leader).scheme}://{_bracket(host)}:{_get_port(leader)}" for host in hosts)]
+    has_no_tls = connection.kubernetes and not any(url.startswith("https:") for url in urls)
     is_direct = not (connection.kubernetes or connection.resolve or client.uses_proxy)
     return replace(
         cluster,
+        pods=observe_pods(connection.kubernetes) if connection.kubernetes else None,
         # A proxy does not change where the nodes are.
         is_local=not connection.kubernetes and any(map(_is_local, set(urls))),
         certificates=_read_certificates(urls, client, cluster.mounts)
-        if is_direct
+        if is_direct or has_no_tls
         else [Unknown("The connection uses a proxy or a port forward.")],
     )
 

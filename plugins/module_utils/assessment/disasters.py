@@ -18,6 +18,7 @@ from .facts import Backups, Lock, Login, Snapshot, Unknown
 from .fixes import LOCK
 from .log_archive import measure_risk
 from .places import PORTABLE_SEALS
+from .pods import require_pods
 from .recovery import describe_shares, get_seal, judge_restore, list_present_keys
 from .standby import judge_standby
 
@@ -45,6 +46,8 @@ def lose_node(estate: Estate) -> Verdict:
         return Verdict(FAILS, NONE, why, estate.fixes.cli("operator raft autopilot state"))
     join = estate.fixes.cli(f"operator raft join -address=https://NEW_NODE:8200 {estate.fixes.address}")
     why = "The cluster has only one voter." if total == 1 else why
+    if estate.cluster.pods:
+        return Verdict(FAILS, ALL if total == 1 else NONE, f"{why} Set the Helm value server.ha.replicas to 3.")
     verdict = Verdict(FAILS, ALL if total == 1 else NONE, f"{why} Add nodes until there are three.", join)
     if total == 1 and (copy := judge_standby(estate)) and copy.verdict == SURVIVES:
         return replace(copy, verdict=FAILS, why=verdict.why, fix=join)
@@ -55,7 +58,7 @@ def lose_site(estate: Estate) -> Verdict:
     """Return the better of a failover and a recovery from a store. One remaining node can recover the quorum."""
     restore, failover = _judge_stores(estate, _restore_elsewhere), judge_standby(estate)
     if failover is None:
-        return restore
+        return require_pods(estate, restore)
     if failover.verdict == SURVIVES:
         failover = _require_seal_elsewhere(estate, replace(failover, needs=list_present_keys(estate.cluster)))
     if failover.verdict == SURVIVES:
@@ -73,7 +76,8 @@ def _restore_elsewhere(estate: Estate, store: Backups, snapshot: Snapshot, resto
         return restore
     if site and region and not places.is_on_a_node(store):
         why = f"The snapshots are in {region}, and the cluster is in {site}."
-        why += " If a node remains, recover_vault_quorum needs no snapshot."
+        if not (estate.cluster.pods and estate.cluster.pods.quorum_refusal):
+            why += " If a node remains, recover_vault_quorum needs no snapshot."
         verdict = replace(restore, why=why, needs=(*restore.needs, _LOGIN))
     else:
         why = f"It is not known whether {store.label} is outside the cluster's site."
@@ -98,7 +102,7 @@ def _require_seal_elsewhere(estate: Estate, verdict: Verdict) -> Verdict:
 
 def lose_cluster(estate: Estate) -> Verdict:
     """Return the outcome of the loss of all nodes."""
-    return _require_latest(estate, _judge_stores(estate, _restore_cluster))
+    return require_pods(estate, _require_latest(estate, _judge_stores(estate, _restore_cluster)))
 
 
 def _restore_cluster(estate: Estate, store: Backups, snapshot: Snapshot, restore: Verdict) -> Verdict:
@@ -145,7 +149,7 @@ def _restore_secret(estate: Estate, _store: Backups, snapshot: Snapshot, restore
 
 def lose_credentials(estate: Estate) -> Verdict:
     """Return the outcome if a thief deletes and overwrites all that the backup's credentials allow."""
-    verdict, fixes = _judge_stores(estate, _restore_after_theft), estate.fixes
+    verdict, fixes = require_pods(estate, _judge_stores(estate, _restore_after_theft)), estate.fixes
     if verdict.fix == fixes.protect_elsewhere():
         verdict = replace(verdict, fix=fixes.protect_elsewhere(**LOCK))
     if not verdict.fix or verdict.fix not in map(fixes.lock, estate.stores):
@@ -199,7 +203,7 @@ def lose_seal_key(estate: Estate) -> Verdict:
     snapshots = [(store, store.snapshot) for store in estate.stores if isinstance(store.snapshot, Snapshot)]
     if verdicts := [_open_with_escrow(estate, store, snapshot) for store, snapshot in snapshots if snapshot.is_escrow]:
         verdict = min(verdicts, key=rank)
-        return replace(verdict, why=f"On nodes without a seal: {verdict.why}")
+        return require_pods(estate, replace(verdict, why=f"On nodes without a seal: {verdict.why}"))
     why = f"Recovery key shares cannot replace the key of the {cluster.seal} seal."
     if estate.has_other_storage:
         return Verdict(FAILS, ALL, f"{why} An escrow snapshot needs Raft. {estate.migration}")

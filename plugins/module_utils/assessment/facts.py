@@ -119,6 +119,25 @@ class Certificate(NamedTuple):
 
 
 @dataclass(frozen=True)
+class Pods:
+    """The StatefulSet of a cluster in Kubernetes.
+
+    Attributes:
+        access: ``context`` and ``kubeconfig``, if kubectl would choose another context.
+        refusal, quorum_refusal: why a restore and a quorum recovery would not start, or "".
+    """
+
+    namespace: str
+    name: str
+    refusal: str | Unknown = ""
+    quorum_refusal: str = ""
+    has_retry_join: bool | Unknown = True
+    container: str = ""
+    urls: Sequence[str] = ()
+    access: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
 class Cluster:
     """The facts from the API of the cluster.
 
@@ -153,6 +172,7 @@ class Cluster:
     lacks_audit_device: bool | Unknown = False
     pki: Deadlines | Unknown = field(default_factory=Deadlines)
     applied_index: int = 0
+    pods: Pods | None = None
 
     @property
     def identity(self) -> Identity:

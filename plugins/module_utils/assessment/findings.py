@@ -16,6 +16,7 @@ from .kit import check_kit
 from .log_archive import check_log_archives
 from .pki import check_pki
 from .places import KEY_ARN
+from .pods import check_pods
 from .proof import find_rotation
 from .standby import judge_standby
 
@@ -27,6 +28,7 @@ def list_findings(estate: Estate) -> list[Finding]:
     """Return each finding once."""
     checks = (
         _check_cluster,
+        check_pods,
         _check_version,
         _check_seal_key,
         check_pki,
@@ -122,6 +124,8 @@ def _check_audit_devices(estate: Estate) -> Iterator[Finding]:
     if isinstance(lacks_device, Unknown):
         message = estate.unknown(lacks_device, "The cluster may have no audit device.").why
         yield Finding("no_audit_device", message, checked=False)
+    elif lacks_device and estate.cluster.pods:
+        yield _advise_audit_in_pods(estate, why)
     elif lacks_device and estate.cluster.product == OPENBAO:
         yield Finding(
             "no_audit_device",
@@ -132,6 +136,16 @@ def _check_audit_devices(estate: Estate) -> Iterator[Finding]:
     elif lacks_device:
         fix = fixes.cli(f"audit enable -address={fixes.address} file file_path=/var/log/vault/audit.log")
         yield Finding("no_audit_device", f"{why} First create /var/log/vault for the server's user on every node.", fix)
+
+
+def _advise_audit_in_pods(estate: Estate, why: str) -> Finding:
+    """An audit file would be lost with the pod's volume."""
+    why += " Write the audit log to the pods' output, and collect that."
+    if estate.cluster.product != OPENBAO:
+        return Finding("no_audit_device", why, estate.fixes.cli("audit enable file file_path=stdout"))
+    stanza = 'audit "file" "main" { options { file_path = "stdout" } }'
+    advice = f"Add this stanza to the Helm value server.ha.raft.config, and restart the pods: {stanza}"
+    return Finding("no_audit_device", f"{why} {advice}")
 
 
 def _check_certificate(estate: Estate, certificate: Certificate) -> Iterator[Finding]:

@@ -14,6 +14,7 @@ from typing import Any
 from urllib.parse import quote
 
 from ..backup.escrows import locate_escrow
+from ..net.kubectl import Kubectl
 from ..vault.products import OPENBAO
 from .facts import Backups, Cluster, Lock, Regions
 from .places import PORTABLE_SEALS, Places
@@ -83,12 +84,32 @@ class Fixes:
 
     def cli(self, arguments: str) -> str:
         """Return a command of the product's own client."""
-        return f"{'bao' if self.cluster.product == OPENBAO else 'vault'} {arguments}"
+        program, pods = "bao" if self.cluster.product == OPENBAO else "vault", self.cluster.pods
+        if not pods:
+            return f"{program} {arguments}"
+        # The pod's environment has its address and its CA, but no token.
+        script = f"{program} {arguments}".replace(f" -address={self.address}", "")
+        if not arguments.startswith("status"):
+            script = f"{program.upper()}_TOKEN=$({program} login -token-only) {script}"
+        container = [f"--container={pods.container}"] if pods.container else []
+        kubectl = Kubectl(pods.namespace, **pods.access)
+        return shlex.join(
+            kubectl.build("exec", "-it", f"statefulset/{pods.name}", *container, "--", "sh", "-c", script)
+        )
+
+    def _run(self, playbook: str, inventory: Sequence[str], variables: Mapping[str, str]) -> str:
+        """Return a playbook for this cluster. Pods need no inventory."""
+        if not (pods := self.cluster.pods):
+            return _playbooks(playbook, inventory=inventory, **variables)
+        selection = f"{pods.namespace}/{pods.name}"
+        command = _playbooks(playbook, inventory=self.inventory, vault_kubernetes=selection, **variables)
+        access = shlex.quote(json.dumps({"vault_recovery_kubernetes": pods.access}))
+        return f"{command} -e {access}" if pods.access else command
 
     def assess(self, **options: str) -> str:
         """Return the assessment with a store."""
         store = format_store({**(self.store or self._new_store), **options})
-        return _playbooks("assess_vault", inventory=self.inventory, vault_store=store, **self._region_variables)
+        return self._run("assess_vault", self.inventory, {"vault_store": store, **self._region_variables})
 
     def locate(self, store: Backups | None, places: Places) -> str:
         """Return the assessment with the places that are not known. If a store cannot have one, replace that store."""
@@ -108,7 +129,7 @@ class Fixes:
         """Return the assessment with the inventory."""
         variables = {"vault_store": format_store(self.store)} if self.store else {}
         inventory = self.inventory or ["inventory"]
-        return _playbooks("assess_vault", inventory=inventory, **variables, **self._region_variables)
+        return self._run("assess_vault", inventory, variables | self._region_variables)
 
     def switch_to(self, site: str) -> str:
         """Return the playbook that makes the site ``A`` or ``B`` active, and the other one its standby or stopped."""
@@ -118,14 +139,16 @@ class Fixes:
     def log_in(self) -> str:
         """Return the assessment with another token, for which the product's client asks."""
         variable = f"{'BAO' if self.cluster.product == OPENBAO else 'VAULT'}_TOKEN"
-        command = self.assess() if self.store else _playbooks("assess_vault")
+        command = self.assess() if self.store else self._run("assess_vault", (), {})
+        if self.cluster.pods:
+            return f"printf 'Token: ' && read -rs {variable} && {variable}=${variable} {command}"
         return f"{variable}=$({self.cli('login -token-only')}) {command}"
 
     def protect(self, store: Mapping[str, Any] | None = None) -> str:
         """Return the playbook that takes and proves snapshots."""
         variables = {"vault_store": format_store(store or self.store or self._new_store)}
         variables |= {"vault_rpo": format_span(self.rpo)} if self.rpo else {}
-        return _playbooks("protect_vault", inventory=self.inventory or ["inventory"], **variables)
+        return self._run("protect_vault", self.inventory or ["inventory"], variables)
 
     def prove_again(self) -> str:
         """Return the playbook that takes a snapshot and restores it, whatever was proven before."""
@@ -176,6 +199,8 @@ class Fixes:
         # Only a node knows all options of its seal. It cannot reach a directory on this machine.
         if not self.store or self.store["type"] != "filesystem":
             return self.protect()
+        if self.cluster.pods:
+            return self.protect_elsewhere()
         command = _playbooks(
             "snapshot_vault",
             "escrow_vault_snapshot",

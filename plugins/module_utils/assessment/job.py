@@ -80,7 +80,7 @@ def conclude(estate: Estate) -> dict[str, Any]:
         name: {"id": name, "title": title, **_describe(add_proof(estate, name, judge(estate)))}
         for name, title, judge in DISASTERS
     }
-    if estate.snapshots:
+    if estate.snapshots and not cluster.pods:
         rows["cluster_lost"]["why"] += f" {rebuild.why}"
     return {
         "format": FORMAT,
