@@ -85,6 +85,10 @@ class Preparation:
         password, kit = self.interview.open_kit(str(cluster.health.cluster_id))
         if site.is_in_kit:
             site = self._site = saved_agent.recall(site, kit)
+        elif site.is_in_pods:
+            # A run without these variables must not take the pull secrets or the cloud identity from the CronJob.
+            saved = saved_agent.SavedAgent.from_kit(kit).variables
+            site = self._site = replace(site, settings={**saved, **site.settings})
         log_archive.check(site, cluster)
         answers = self._ask_required(cluster, password, kit)
         protection = observe_protection(site, reader, cluster, answers.kit, answers.stores)
