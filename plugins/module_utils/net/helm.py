@@ -56,6 +56,14 @@ def list_subcharts(release: Mapping[str, Any]) -> list[str]:
     return sorted({*declared, *rendered})
 
 
+def is_unfinished(kubectl: Kubectl, name: str) -> bool:
+    """Return whether the newest revision of a release is pending or has failed."""
+    statuses = "--output=jsonpath={range .items[*]}{.metadata.labels.version}={.metadata.labels.status} {end}"
+    text = kubectl.run("get", "secrets", f"--selector=owner=helm,name={name}", statuses, is_secret=True)
+    revisions = {int(number): status for number, status in re.findall(r"(\d+)=(\S+)", text)}
+    return bool(revisions) and revisions[max(revisions)] != "deployed"
+
+
 def discard_interrupted(kubectl: Kubectl, name: str) -> None:
     """Delete the revision of a killed `install`, which blocks Helm. The next revision adopts its objects."""
     selector = f"owner=helm,name={name},{_LABEL},status in (pending-install,pending-upgrade)"

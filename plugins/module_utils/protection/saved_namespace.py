@@ -16,7 +16,7 @@ from ..net.kubernetes_objects import get_field
 from ..stores.credentials import CREDENTIALS
 from ..stores.options import parse_stores
 from ..vault.statefulset import open_statefulset
-from . import storage
+from . import pod_job, storage
 from .site import KIT_KEY
 from .storage import Options
 
@@ -47,6 +47,8 @@ def capture(
     """
     pods, cronjob = open_statefulset(kit["variables"]["vault_recovery_kubernetes"]), parse(manifest)
     live = pods.kubectl.get(f"statefulset/{pods.name}", schema=dict) or {}
+    # The user's own Secret may have keys that the kit does not know.
+    included = [*cronjob, secret] if secret["metadata"]["name"] == pod_job.NAME else cronjob
     saved = SavedNamespace(
         namespace=pods.kubectl.namespace,
         statefulset=pods.name,
@@ -57,7 +59,7 @@ def capture(
         obstacle="The StatefulSet has no Helm release in its namespace.",
         needs=list_needs([live], []),
         cronjob=cronjob,
-        cronjob_needs=list_needs(cronjob, [*cronjob, secret]),
+        cronjob_needs=list_needs(cronjob, included),
         kit={name: value for name, value in kit.items() if name != "variables"},
     )
     private, notes = {SECRET: withhold_key(secret, kit["variables"])}, []

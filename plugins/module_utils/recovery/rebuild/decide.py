@@ -46,8 +46,10 @@ def _before_restore(context: Context) -> Iterator[Step]:
 
 
 def _before_pods(context: Context) -> Iterator[Step]:
-    was_interrupted = context.state.get("rebuild", {}).get("is_installing")
-    installs = context.journal.get(NamespaceRun).missing_urls or was_interrupted
+    progress = context.journal.get(NamespaceRun)
+    # After a failed installation, the operator may have deployed the server in another way.
+    was_interrupted = context.state.get("rebuild", {}).get("is_installing") and progress.is_unfinished
+    installs = progress.missing_urls or was_interrupted
     if installs:
         yield Step.PLAN_RELEASE
         if not context.run.check_mode:

@@ -40,6 +40,9 @@ def survey(settings: Settings, kit: Path, saved: SavedNamespace) -> tuple[Settin
     if found is None:
         _require_release(kubectl, name, saved)
         progress.missing_urls = saved.urls
+    elif not saved.obstacle:
+        with suppress(KubectlError):
+            progress.is_unfinished = helm.is_unfinished(kubectl, saved.release)
     source = replace(kubectl, namespace=saved.namespace, context=saved.context if saved.context in contexts else None)
     if (source, saved.statefulset) != (kubectl, name):
         progress.living_source = _find_living_source(source, saved.statefulset, found)

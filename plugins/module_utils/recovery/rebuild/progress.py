@@ -70,6 +70,7 @@ class NamespaceRun(Stored):
         missing_urls: the addresses of the pods, if their StatefulSet does not exist.
         lost_context: the kit's context, if the run uses the current one because the kubeconfig lacks it.
         living_source: a sentence, if the source cluster still runs in another place.
+        is_unfinished: the StatefulSet exists, but Helm has not finished its release.
     """
 
     kit: str = ""
@@ -80,4 +81,5 @@ class NamespaceRun(Stored):
     missing_urls: list[str] = field(default_factory=list)
     lost_context: str = ""
     living_source: str = ""
+    is_unfinished: bool = False
     creates_namespace: bool = False

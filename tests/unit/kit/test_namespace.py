@@ -1,0 +1,210 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The saved namespace, from protect to the takeover. kubectl and helm are simulated."""
+
+import base64
+import gzip
+import json
+import tarfile
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, KubectlError
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit import namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.net import helm
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
+    pod_takeover,
+    saved_namespace,
+    storage,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Context, Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import namespace_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.decide import decide
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.steps import Step
+
+from .test_kit import STORE, Cipher, read_all
+
+PODS = {"namespace": "prod", "statefulset": "vault", "context": "old"}
+VALUES = {"config": "{{ .Release.Name }} seal-password"}
+POD = {
+    "serviceAccountName": "vault",
+    "containers": [{"volumeMounts": [{"name": "data"}], "envFrom": [{"secretRef": {"name": "seal"}}]}],
+    "volumes": [{"secret": {"secretName": "tls"}}, {"configMap": {"name": "extra", "optional": True}}],
+}
+STATEFULSET = {
+    "metadata": {"uid": "1", "annotations": {"meta.helm.sh/release-name": "vault"}},
+    "spec": {"replicas": 1, "volumeClaimTemplates": [{"metadata": {"name": "data"}}], "template": {"spec": POD}},
+    "status": {"readyReplicas": 1},
+}
+MANIFEST = "{kind: ServiceAccount, metadata: {name: vault}}\n---\n{kind: Certificate, spec: {secretName: tls}}\n"
+CRONJOB = "{kind: ConfigMap, metadata: {namespace: prod}, data: {snapshot.json: 'http://vault-active.prod.svc:8200'}}"
+
+
+def store_release(manifest=MANIFEST):
+    chart = {"metadata": {"name": "ours", "version": "1.0"}, "templates": [{"name": "templates/a", "data": "QQ=="}]}
+    packed = gzip.compress(json.dumps({"chart": chart, "config": VALUES, "manifest": manifest}).encode())
+    release = base64.b64encode(base64.b64encode(packed))
+    return {"items": [{"metadata": {"labels": {"version": "1"}}, "data": {"release": release}}]}
+
+
+@pytest.fixture
+def cluster(monkeypatch):
+    """The objects of the namespace prod, and the output of other commands by their second argument."""
+    objects = {"statefulset/vault": STATEFULSET, "secrets": store_release(), "Secret/seal": {"kind": "Secret"}}
+    simulated = SimpleNamespace(objects=objects, output={"get-contexts": "old\nnew", "view": "new"}, installs=[])
+
+    def get(kubectl, name, *_arguments, **_options):
+        if isinstance(objects.get(name), Exception):
+            raise objects[name]
+        return objects.get(name) if kubectl.namespace == "prod" else None
+
+    def run_helm(command, **options):
+        with tarfile.open(command[-1]) as chart:
+            template = chart.extractfile("chart/templates/a").read()
+        simulated.installs.append((" ".join(command), json.loads(options["input"]), template))
+        return SimpleNamespace(returncode=0)
+
+    monkeypatch.setattr(Kubectl, "get", get)
+    monkeypatch.setattr(Kubectl, "run", lambda _self, *arguments, **_options: simulated.output.get(arguments[1], ""))
+    monkeypatch.setattr(helm.subprocess, "run", run_helm)
+    monkeypatch.setattr(namespace_steps.shutil, "which", str)
+    monkeypatch.setattr(Context, "observe", lambda _self: {})
+    return simulated
+
+
+@pytest.fixture
+def kit(tmp_path, cluster):
+    protect(tmp_path / "kit")
+    return tmp_path / "kit"
+
+
+def protect(kit, **variables):
+    secret = {"kind": "Secret", "metadata": {"name": "vault-snapshot", "namespace": "prod"}, "stringData": {}}
+    storage.for_agent(STORE, secret["stringData"])
+    variables.update(vault_recovery_store=[STORE], vault_protect_store=[STORE], vault_recovery_kubernetes=PODS)
+    options = {"cluster_id": "1", "cluster_name": "prod", "variables": variables}
+    options, notes = saved_namespace.capture(
+        options, CRONJOB, secret, namespace.recall_namespace(kit), lambda text: list(yaml.safe_load_all(text))
+    )
+    written = write_kit(kit, Request(**options), Cipher(), kit.parent / "source", check_mode=False)
+    return SimpleNamespace(**options, notes=" ".join(notes), changed=written["changed"])
+
+
+def recover(kit, *, check_mode=False, facts=(), pods=(), **options):
+    """Perform the steps before the wait for the pods."""
+    settings = Settings(str(kit / "recovery"), "/one.snap", kubernetes={**PODS, **dict(pods)}, **options)
+    settings, progress = namespace_steps.survey(settings, kit, namespace.read_namespace(kit))
+    context = opening.start(settings, Terminal(print, print), check_mode, progress.missing_urls)
+    context.decrypt = Cipher().decrypt
+    context.journal.put(progress)
+    context.run.done.append("choose")
+    context.save({"chosen": {"path": "/one.snap", "passport": {"seal_type": "awskms"}}, **dict(facts)})
+    while not context.has_ended and isinstance(step := decide(context), Step) and step is not Step.AWAIT_PODS:
+        step.perform(context)
+        context.run.done.append(step.code)
+    return context
+
+
+def test_kit_encrypts_the_release_and_lists_only_what_it_lacks(kit):
+    files = read_all(kit)
+    assert not [name for name in files if b"seal-password" in files[name] or b"store-secret" in files[name]]
+    assert b"these objects: Secret/seal." in files["README.md"]
+    assert not protect(kit).changed
+
+
+@pytest.mark.parametrize(
+    ("secrets", "reason"),
+    [(None, "no Helm release"), (store_release(f"# Source: ours/charts/bao/a\n{MANIFEST}"), "umbrella chart")],
+)
+def test_release_that_cannot_be_installed_is_named_everywhere(kit, cluster, secrets, reason):
+    cluster.objects["secrets"] = secrets
+    assert reason in protect(kit).notes
+    assert "first deploy the StatefulSet vault" in (kit / "README.md").read_text()
+    cluster.objects.clear()
+    with pytest.raises(CustodesError, match=f"context old.*{reason}"):
+        recover(kit)
+
+
+def test_unreadable_release_keeps_the_earlier_one(kit, cluster):
+    cluster.objects["secrets"] = KubectlError("Denied.", "Forbidden")
+    result = protect(kit)
+    assert "earlier run: Denied." in result.notes
+    assert not result.changed
+
+
+def test_newer_format_is_not_replaced(kit):
+    (kit / namespace.FILE).write_text('{"format": 2}')
+    with pytest.raises(CustodesError, match="has format 2"):
+        protect(kit)
+
+
+@pytest.mark.parametrize("consent", [{"takeover": False}, {"typed": {"install": "yes"}}])
+def test_installs_in_the_current_context_if_that_of_the_kit_is_lost(kit, cluster, consent):
+    del cluster.objects["statefulset/vault"]
+    cluster.output["get-contexts"] = "new"
+    recover(kit, **consent)
+    [(command, values, template)] = cluster.installs
+    assert (values, template) == (VALUES, b"A")
+    assert "--kube-context=new --namespace=prod --create-namespace" in command
+    assert "seal-password" not in command
+
+
+@pytest.mark.parametrize(
+    ("lost", "options", "message"),
+    [
+        (["statefulset/vault"], {}, "is not confirmed"),
+        (["statefulset/vault"], {"takeover": True, "typed": {"install": "no"}}, "is not confirmed"),
+        (["statefulset/vault"], {"takeover": True, "seal_lost": True}, "without the seal"),
+        (["statefulset/vault", "Secret/seal"], {"takeover": True}, "The pods need Secret/seal"),
+        ([], {"takeover": False, "pods": {"namespace": "copy"}}, "still has ready pods in the namespace prod"),
+    ],
+)
+def test_refuses_before_the_installation(kit, cluster, lost, options, message):
+    cluster.objects.update(dict.fromkeys(lost))
+    with pytest.raises(CustodesError, match=message):
+        recover(kit, **options)
+    assert not cluster.installs
+
+
+def test_check_mode_ends_with_the_plan(kit, cluster, capsys):
+    cluster.objects.clear()
+    assert recover(kit, check_mode=True, takeover=True).has_ended
+    assert "Install the Helm release vault from the kit: ours-1.0" in capsys.readouterr().out
+    assert not cluster.installs
+
+
+@pytest.mark.parametrize(
+    ("was_installing", "revisions", "count"),
+    [(True, "1=pending-install", 1), (True, "10=deployed 9=failed", 0), (False, "1=failed", 0)],
+)
+def test_repeats_only_its_own_unfinished_installation(kit, cluster, was_installing, revisions, count):
+    cluster.output["secrets"] = revisions
+    recover(kit, takeover=True, facts={"rebuild": {"is_installing": was_installing}})
+    assert len(cluster.installs) == count
+
+
+@pytest.mark.parametrize(("answer", "takes_over"), [("takeover", True), ("rehearsal", False), (None, None)])
+def test_existing_pods_get_the_question_of_the_takeover(kit, answer, takes_over):
+    assert recover(kit, typed={"takeover": answer}).takes_over is takes_over
+
+
+def test_takeover_moves_the_cronjob_and_keeps_the_writing_key_out_of_the_kit(kit):
+    saved = protect(kit, vault_kit_store_credentials={"access_key": "reader"})
+    secret = saved.private_files[namespace.SECRET]
+    assert not secret["stringData"]
+    request = {"kubernetes": {**PODS, "namespace": "next"}, "ca_cert": "", "tls_server_name": ""}
+    request["store_credentials"] = {"secret_key": "writer"}
+    options, (applied, config) = pod_takeover.plan_takeover(saved.namespace, secret, saved.variables, request)
+    assert list(applied["stringData"].values()) == ["writer"]
+    assert applied["metadata"]["namespace"] == "next"
+    assert config["data"]["snapshot.json"] == "http://vault-active.next.svc:8200"
+    assert options["namespace"] == replace(saved.namespace, namespace="next", cronjob=[config])
+    assert "writer" not in str(options)
