@@ -33,10 +33,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ho
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_server import read_pod_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_program import install_program
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import feed
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
@@ -112,6 +115,10 @@ class ActionModule(Action):
         plan, secret_id = self._plan, granted.get("secret_id")
         with self._upload(plan.packages.wheels) as bundle:
             result = self._call("install", {**self._build_job(granted), **bundle})
+        if plan.program_from and not (result.get("failed") or self._task.check_mode):
+            server, path = read_pod_server(open_statefulset(plan.program_from)), restore_test_settings.POD_PROGRAM
+            if install_program(server, self._low_level_execute_command, self._connection, self._host, path):
+                result.update(changed=True, has_changed_test=True)
         # Without an answer, the host may have the secret ID. The next run then destroys the unused one.
         if secret_id and "is_installed" in result:
             try:

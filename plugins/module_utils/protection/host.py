@@ -53,6 +53,7 @@ class Server(TypedDict, total=False):
         is_in_container: whether the paths of the server mean other files on this host.
         has_wal: whether the log is in the format of raft_wal.
         private_paths: the files and directories with its configuration and its keys.
+        pod_machine: the operating system and the architecture of a server in a pod.
     """
 
     service: str
@@ -70,6 +71,7 @@ class Server(TypedDict, total=False):
     has_auto_join: bool
     has_wal: bool
     private_paths: list[str]
+    pod_machine: str
 
 
 class Facts(TypedDict, total=False):

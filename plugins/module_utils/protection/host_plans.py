@@ -39,6 +39,8 @@ _FIRST_HOUR, _SLOT_HOURS = 1, 2
 def ask_test_node(interview: Interview, host: Host, cluster: Cluster, store: Options) -> tuple[Options, str]:
     """Return the options of a tester's restored node, and the reason why it cannot run the test, or ""."""
     node = agents.find_test_node(host)
+    if (machine := cluster.server.get("pod_machine")) and machine == host.facts["machine"]:
+        node.setdefault("vault_binary", restore_test_settings.POD_PROGRAM)
     if problem := find_tester_obstacle(host, cluster, node, store):
         return node, problem
     if any(map(node.get, ("seal_credentials", "allowed_hosts", "read_only_paths", "restored_role_id"))):
@@ -103,6 +105,9 @@ class HostPlanner:
             if variables := self._plan_restore_test(host, own.files, own.snapshot or {}):
                 restore_test_settings.build_job(variables, "")
                 plans[host.name] = replace(own, restore_test=variables, proof=_plan_proof(self._plan))
+                program = self._plan.answers.test_nodes.get(host.name, {}).get("vault_binary")
+                if program == restore_test_settings.POD_PROGRAM:
+                    plans[host.name].program_from = site.admin.get("kubernetes")
         for name, record in second.plan_records().items() if second else ():
             plans.setdefault(name, HostPlan()).site_record = cast(SiteRecord, record)
         for name in second.list_staging() if second else ():

@@ -36,6 +36,7 @@ def observe_pod(pods: Mapping[str, Any], product: str | None, environ: Mapping[s
     settings = Server(
         seals={loan.seal_type: server.seal.public_options},
         seal_ca=select_certificates(loan.read_text(str(loan.options.get("tls_ca_cert")))),
+        pod_machine=loan.machine,
         audit_config=loan.audit_config,
     )
     if obstacle := sandbox.find_obstacle():

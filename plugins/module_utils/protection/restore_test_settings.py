@@ -18,6 +18,8 @@ from .storage import Options
 PREFIX = "vault_restore_test_"
 SERVER = f"{PREFIX}server"
 """Not a variable of the role: protect_vault adds the section ``server`` for a Vault node."""
+POD_PROGRAM = "/var/lib/custodes/restore-test/pod-server"
+"""The copy of a pod's program on a host of the restore test."""
 DEFAULTS: Options = {
     f"{PREFIX}{name}": value
     for name, value in {

@@ -73,6 +73,7 @@ class HostPlan:
         site_record: the record of a host that deploy_vault has not deployed.
         inspects_standby: report the staged snapshots, for the assessment.
         proves_log: prove the archive of the Raft log, if this host ships it.
+        program_from: the option ``kubernetes`` of the pods whose program the restore test gets, or None.
     """
 
     snapshot: Options | None = None
@@ -83,6 +84,7 @@ class HostPlan:
     site_record: SiteRecord | None = None
     inspects_standby: bool = False
     proves_log: bool = False
+    program_from: Options | None = None
     packages: Packages = field(default_factory=Packages)
     proof: HostProof = field(default_factory=HostProof)
 

@@ -13,7 +13,6 @@ import hashlib
 import os
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 
 from ..base.errors import KubectlError
@@ -88,12 +87,15 @@ class PodServer:
             return []
         return list(_receive(self.statefulset, self.pod, _LIST_FILES, os.path.join(self.directory, directory)))
 
+    def read_checksum(self, path: str) -> str:
+        """Return the SHA-256 of a file. Raises KubectlError."""
+        return self.statefulset.execute(self.pod, 'sha256sum < "$1"', path, timeout=COPY_TIMEOUT)[:64]
+
     def copy_program(self, path: str, dest: Path) -> None:
         """Copy a program out of the pod, and compare both checksums. Raises KubectlError and FileError."""
-        execute = partial(self.statefulset.execute, self.pod, timeout=COPY_TIMEOUT)
-        expected = execute('sha256sum < "$1"', path)[:64]
+        expected = self.read_checksum(path)
         with new_file(dest, sync=False) as file:
-            execute('cat "$1"', path, output=file)
+            self.statefulset.execute(self.pod, 'cat "$1"', path, output=file, timeout=COPY_TIMEOUT)
         digest = hashlib.sha256()
         with dest.open("rb") as copy:
             while chunk := copy.read(2**20):

@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
     Login,
     Mount,
     NoSnapshot,
+    Pods,
     Regions,
     Snapshot,
     Staged,
@@ -585,3 +586,19 @@ def test_the_record_of_the_kit_changes_no_verdict(kit, answer, checked):
 @pytest.mark.parametrize(("login", "playbook"), [(Login(), "protect_vault"), (LOGIN, "assess_vault")])
 def test_without_a_store_only_an_unprotected_cluster_needs_protect_vault(login, playbook):
     assert playbook in row("cluster_lost", stores=[], login=login)["fix"]
+
+
+@pytest.mark.parametrize(("refusal", "verdict"), [("", "survives"), ("POD_IP", "fails"), (DENIED, "unknown")])
+def test_the_recovery_decides_whether_pods_survive(refusal, verdict):
+    rows = {row["id"]: row["verdict"] for row in assess(pods=Pods("ns", "bao", refusal))["disasters"]}
+    assert {rows[name] for name in ("site_lost", "cluster_lost", "seal_key_lost", "credentials_stolen")} == {verdict}
+    assert rows["secret_deleted"] == "survives"
+
+
+def test_findings_and_fixes_fit_pods():
+    pods = Pods("ns", "bao", quorum_refusal="OrderedReady", has_retry_join=False, urls=["http://bao-0", "http://bao-1"])
+    result = assess(store(snapshot=NOTHING), pods=pods, lacks_audit_device=True)
+    fixes = {row["id"]: row["fix"] for row in (*result["findings"], *result["disasters"])}
+    assert {"no_retry_join", "pods_refused"} <= set(fixes)
+    assert fixes["no_audit_device"].startswith("kubectl --namespace=ns exec -it statefulset/bao -- ")
+    assert "ansible-playbook custodes.security_dr.protect_vault -e vault_kubernetes=ns/bao " in fixes["cluster_lost"]

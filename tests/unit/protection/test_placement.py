@@ -71,3 +71,19 @@ def test_a_node_that_cannot_run_the_test_is_named_and_the_others_go_on(facts, re
 def test_without_a_place_the_reason_is_given(case, reason):
     placement = place(**case)
     assert (placement.place, reason in placement.reason) == (Place.NOWHERE, True)
+
+
+@pytest.mark.parametrize(
+    ("obstacle", "testers", "expected"),
+    [
+        ("", {}, Place.CONTROLLER),
+        ("", {"t": "it lacks the directory"}, Place.CONTROLLER),
+        ("no KMS", {"t": ""}, Place.TESTERS),
+        ("no KMS", {}, Place.NOWHERE),
+    ],
+)
+def test_pods_are_proven_on_a_tester_or_on_the_controller(obstacle, testers, expected):
+    health = NodeHealth("a", reachable=True, seal={"type": "awskms"})
+    cluster = Cluster(health, {}, 3, SERVER, [], [], pod_obstacle=obstacle)
+    placement = choose_placement(SimpleNamespace(testers=testers, is_in_pods=True), cluster, {"type": "s3"}, testers)
+    assert (placement.place, "no KMS" in placement.reason) == (expected, expected is Place.NOWHERE)
