@@ -25,12 +25,13 @@ from ..base.streams import open_large
 from ..base.text_files import select_certificates
 from ..formats.hcl import MAX_LENGTH
 from ..formats.hcl_tokens import Scalar
+from ..vault.configuration import list_config_paths
 from ..vault.products import OPENBAO, VAULT, read_variable
 from . import public_config, server_texts
 from .listeners import Listener, choose_api_listener, is_loopback, list_tcp_listeners
 from .own_addresses import list_own_addresses
 from .saved_server import Account, Kind, ListenerTls, Need, SavedServer, format_placeholder
-from .server_config import list_config_paths, read_configuration
+from .server_config import read_configuration
 from .server_process import ServerProcess, find_server_unit, read_main_pid, run_as_server
 from .server_seal import AWS_FILES, PATH_OPTIONS, get_program
 from .server_texts import Keys

@@ -14,12 +14,11 @@ from ..base.errors import RecoveryError, VaultConfigError
 from ..base.files import explain, read_regular
 from ..base.untrusted import check_types
 from ..formats.hcl import MAX_LENGTH
-from ..vault.configuration import Configuration
+from ..vault.configuration import Configuration, list_config_paths
 from ..vault.products import read_variable
 from ..vault.seal import Seal
 from .server_process import ServerProcess, run_as_server
 
-_FLAGS = ("-config", "--config")
 _KEY_OPTIONS = {
     "awskms": {"kms_key_id": "AWSKMS_SEAL_KEY_ID"},
     "gcpckms": {"crypto_key": "GCPCKMS_SEAL_CRYPTO_KEY"},
@@ -58,16 +57,6 @@ def read_own_configuration(server: ServerProcess) -> Configuration:
         return Configuration(_read_files(server))
     except OSError as error:
         raise _make_error(error) from error
-
-
-def list_config_paths(arguments: Sequence[str]) -> list[str]:
-    """Return the values of ``-config`` in a command line."""
-    paths, remaining = [], iter(arguments)
-    for argument in remaining:
-        flag, equals, value = argument.partition("=")
-        if flag in _FLAGS:
-            paths.append(value if equals else next(remaining, ""))
-    return [path.strip() for path in paths if path]
 
 
 def summarize(config: Configuration, environment: Mapping[str, str], seal_type: str) -> ServerConfig:

@@ -26,14 +26,14 @@ from ..node.agent_jobs import ADDED_STORES, SECRET_ID
 from ..node.agent_needs import has_fapolicyd, read_systemd_version
 from ..node.agent_units import RESTORE_TEST_COMMAND
 from ..node.own_addresses import list_own_addresses
-from ..node.server_config import list_config_paths, read_configuration
+from ..node.server_config import read_configuration
 from ..node.server_process import find_data_directory, find_server_unit
 from ..node.server_seal import get_program, read_audit_config, read_plugin_config, read_seals
 from ..offline.sandbox import find_obstacle
 from ..snapshot.manifest import Manifest
 from ..stores import open_store
 from ..stores.options import parse_stores
-from ..vault.configuration import Configuration, is_true
+from ..vault.configuration import Configuration, is_true, list_config_paths
 from ..vault.products import parse_version, read_variable
 from ..vault.sites import RECORD_FILE, STAGE_DIRECTORY
 

@@ -10,7 +10,7 @@ key and of a type, but not that of an option in a seal or a storage.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..base.errors import VaultConfigError
@@ -20,6 +20,7 @@ from .products import read_variable
 from .seal import Seal
 
 _EARLIER_KEYWORDS = {"storage": "backend", "ha_storage": "ha_backend"}
+_FLAGS = ("-config", "--config")
 SEAL_KEYWORDS = ("hsm", "seal", "kms")
 _VARIABLE = re.compile(r"""(?ms)^[ \t]*(\w+)[ \t]*=[ \t]*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\n]*))""")
 
@@ -113,6 +114,16 @@ class Configuration:
 
     def _list_storages(self) -> list[Stanza]:
         return [stanza for stanza in map(self.get_stanza, ("ha_storage", "storage")) if stanza]
+
+
+def list_config_paths(arguments: Sequence[str]) -> list[str]:
+    """Return the values of ``-config`` in a command line."""
+    paths, remaining = [], iter(arguments)
+    for argument in remaining:
+        flag, equals, value = argument.partition("=")
+        if flag in _FLAGS:
+            paths.append(value if equals else next(remaining, ""))
+    return [path.strip() for path in paths if path]
 
 
 def is_true(value: object) -> bool:

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
-from ..base.errors import ConfigError
+from ..base.errors import ConfigError, VaultConfigError
 from .client import VaultClient
 from .connection import Connection
 from .health import read_health
@@ -56,6 +57,8 @@ def find_route(options: Mapping[str, Any]) -> dict[str, Any]:
     routes = [{"kubernetes": statefulset.options, "url": url} for url in statefulset.urls.values()]
     for route in routes:
         connection = Connection.from_options({"timeout": 5, **options, **route, "retries": 0})
-        if read_health(VaultClient(connection), use_token=False).serving:
-            return route
+        # The caller's own request reports a certificate that is not valid.
+        with suppress(VaultConfigError):
+            if read_health(VaultClient(connection), use_token=False).serving:
+                return route
     return routes[0]

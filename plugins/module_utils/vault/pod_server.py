@@ -17,8 +17,7 @@ from pathlib import Path
 
 from ..base.errors import KubectlError
 from ..base.files import new_file
-from ..node.server_config import list_config_paths
-from .configuration import Configuration
+from .configuration import Configuration, list_config_paths
 from .seal import Seal
 from .statefulset import StatefulSet
 
