@@ -19,7 +19,7 @@
 # vault_kit_directory  Directory on the controller for the recovery kit. Default: the kit that the run is inside of, or else vault-kit.
 # vault_failover_command  With a second site, the command of fail_over_vault, for the kit. Default: that of the last run.
 # vault_protect_vault  Connection and login options of the Vault modules. Default: the environment and ~/.vault-token.
-# vault_recovery_kubernetes  StatefulSet, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.
+# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.
 # vault_kit_password, vault_store_credentials, vault_key_shares, vault_snapshot_heartbeat  Answers to the questions, for a run without a terminal.
 # vault_protect_key_shares  Overrides vault_key_shares.
 #

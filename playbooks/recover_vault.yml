@@ -16,7 +16,7 @@
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
 # controller. If the nodes are in the inventory, the playbook also connects to them. It then locks the nodes, so that
 # no other controller can start a recovery. It also reads the free disk space, checks whether the source cluster still runs, and
-# restores on the first node while the others are stopped. For Vault in Kubernetes, set vault_recovery_kubernetes instead: see
+# restores on the first node while the others are stopped. For Vault in Kubernetes, set vault_kubernetes instead: see
 # docs/guides/kubernetes.md.
 #
 # With a second site, the playbook recovers the active site, and the other site must be stopped.

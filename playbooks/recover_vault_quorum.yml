@@ -9,7 +9,7 @@
 # survivors authoritative and discards writes that were not replicated to them. The lost nodes must never start again
 # with their old data. If the playbook is interrupted, run it again to resume. The options are in
 # roles/vault_quorum/meta/argument_specs.yml. The options for the key shares, the login and the canaries are the same as
-# for recover-vault.yml. For Vault in Kubernetes, set vault_recovery_kubernetes instead of the inventory, and name the lost
+# for recover-vault.yml. For Vault in Kubernetes, set vault_kubernetes instead of the inventory, and name the lost
 # pods: see docs/guides/kubernetes.md. With a second site, the playbook recovers the active site, and the other site must be stopped.
 
 - name: Check that --limit includes all required hosts

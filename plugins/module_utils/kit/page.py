@@ -114,9 +114,9 @@ Copy the inventory within this directory. In the copy, set `ansible_host` and `v
 
 If the nodes have certificates of another CA, add `-e vault_recovery_ca_cert=FILE`."""
 _POD_ADDRESSES = """\
-Set KUBECONFIG to reach another Kubernetes cluster. For another namespace, StatefulSet or context, add:
+Set KUBECONFIG to reach another Kubernetes cluster. For another namespace or StatefulSet, add:
 
-    -e '{"vault_recovery_kubernetes": {"namespace": "NAMESPACE", "statefulset": "NAME"}}'"""
+    -e vault_kubernetes=NAMESPACE/STATEFULSET"""
 _NODE_ADDRESSES = "Add `-e vault_recovery_nodes=https://NODE:8200,https://NODE:8200`."
 
 

@@ -276,7 +276,7 @@ class Settings:
 
     def _find_mistakes(self) -> Iterator[str]:
         if not self.nodes and not self.kubernetes:
-            other = "set vault_recovery_kubernetes" if self.quorum else "list the nodes in vault_recovery_nodes"
+            other = "set vault_kubernetes" if self.quorum else "list the nodes in vault_recovery_nodes"
             if not self.hosts:
                 yield f"There are no nodes. Use an inventory (-i) with the group 'vault', or {other}."
             if names := ", ".join(host.name for host in self.hosts if not host.url):
