@@ -16,6 +16,7 @@ import sys
 import sysconfig
 import tarfile
 import tempfile
+import time
 from pathlib import Path
 from typing import Any
 
@@ -23,7 +24,7 @@ from lab.binaries import OPENBAO, binary, identify
 from lab.kubernetes import KUBECTL, Kubernetes
 from lab.lab import Lab
 from lab.playbook import ROOT, Playbook
-from lab.processes import wait_for
+from lab.processes import LabError, wait_for
 from lab.vault_pods import VaultPods
 
 from .test_applied_resources import log_in, read_example
@@ -62,6 +63,21 @@ def start_vault(kubernetes: Kubernetes, namespace: str, directory: Path) -> Vaul
     account = ("bound_service_account_names=vault-snapshot", f"bound_service_account_namespaces={namespace}")
     pods.vault("write", "auth/kubernetes/role/vault-snapshot", *account, "policies=snapshot")
     return pods
+
+
+def wait_for_login(pods: VaultPods, pod: str) -> None:
+    """A standby of OpenBao loads the CA of a new auth/kubernetes/config late, and answers 403 until then."""
+    jwt = pods.kubectl("create", "token", "vault-snapshot").strip()
+
+    def logs_in() -> bool:
+        try:
+            pods.vault("write", "auth/kubernetes/login", "role=vault-snapshot", "jwt=-", pod=pod, stdin=jwt)
+        except LabError:
+            time.sleep(2)
+            return False
+        return True
+
+    wait_for(f"{pod} accepts the login", logs_in, 120)
 
 
 def create_job(kubernetes: Kubernetes, namespace: str, name: str) -> None:
@@ -133,6 +149,7 @@ def test_jobs_take_snapshots_before_and_after_an_upgrade(
         # This simulates another version of the agent, which the existing Jobs must not run.
         assert deploy(__vault_snapshot_archive={"content": base64.b64encode(b"1 / 0").decode()}) == upgraded
 
+        wait_for_login(pods, "vault-1")
         for job in ("old", "new"):
             log = run_job(kubernetes, namespace, job)
             assert f"{bucket}/{job}" in log
