@@ -44,6 +44,8 @@ class Kubectl:
     namespace: str
     kubeconfig: Optional[str] = None
     context: Optional[str] = None
+    role: str = "vault-recovery"
+    """The file in manifests/rbac that an error recommends."""
 
     def command(self, *arguments: str) -> list[str]:
         """Return the command line. Raises KubectlError if kubectl or the kubeconfig option is unusable."""
@@ -111,7 +113,7 @@ class Kubectl:
 
     def make_error(self, arguments: tuple[str, ...], output: str) -> KubectlError:
         """Return the error for the output of a failed command."""
-        text, reason, advice = explain_failure(output, "vault-recovery")
+        text, reason, advice = explain_failure(output, self.role)
         context = f" of the context {self.context}" if self.context else ""
         return KubectlError(
             f"'kubectl {' '.join(arguments[:2])}' failed in the namespace {self.namespace}{context}: "

@@ -33,7 +33,13 @@ _TESTED = "custodes/tested-with"
 _WARNING_SECONDS = 20
 """Kubernetes also warns about conditions that pass, such as a Secret that the kubelet does not know yet."""
 _START_SECONDS = 600
-_CANNOT_START = ("ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName", "CreateContainerConfigError")
+_CANNOT_START = (
+    "ErrImagePull",
+    "ImagePullBackOff",
+    "ErrImageNeverPull",
+    "InvalidImageName",
+    "CreateContainerConfigError",
+)
 _NEW_NODE = ("TriggeredScaleUp", "Nominated")
 """The events of the Cluster Autoscaler and of Karpenter."""
 

@@ -51,7 +51,7 @@ class Target:
 def open_kubectl(pods: Mapping[str, Any], variables: Mapping[str, Any]) -> Kubectl:
     """Return kubectl for the namespace of the CronJob. `pods` is the option ``kubernetes``."""
     namespace = variables.get("vault_snapshot_kubernetes_namespace") or pods["namespace"]
-    return Kubectl(str(namespace), pods.get("kubeconfig"), pods.get("context"))
+    return Kubectl(str(namespace), pods.get("kubeconfig"), pods.get("context"), role="vault-snapshot")
 
 
 def describe_place(kubectl: Kubectl) -> str:
