@@ -86,7 +86,7 @@ def main() -> None:
         statefulset = open_statefulset(options["kubernetes"])
         if options["state"] == "absent":
             if not module.check_mode:
-                release_lease(statefulset, options["holder"]["id"])
+                release_lease(statefulset.kubectl, statefulset.name, options["holder"]["id"])
             return {"changed": True}
         locks = lock_pods(statefulset, options["holder"], options["force_unlock"], writes=not module.check_mode)
         return {"changed": locks[0]["locked"], "locks": locks}

@@ -229,6 +229,9 @@ class Content:
             )
         if isinstance(value, Mapping):
             names = [key for key in value if not name.endswith("seal_options") or key in PUBLIC_OPTIONS]
+            if _is_default_kubeconfig(value.get("kubeconfig")):
+                # In the kit, this path would override KUBECONFIG on the machine of the recovery.
+                names.remove("kubeconfig")
             return {key: self._convert(str(key), value[key]) for key in sorted(names) if value[key] is not None}
         if isinstance(value, (list, tuple)):
             return [self._convert(name, item) for item in value]
@@ -330,6 +333,13 @@ def correct_host(known: Mapping[str, Any], reported: Mapping[str, Any]) -> dict[
 
 def _format_file(comment: str, variables: Mapping[str, Any]) -> str:
     return "".join(["---\n", comment, *(f"{name}: {format_yaml(value)}\n" for name, value in variables.items())])
+
+
+def _is_default_kubeconfig(path: str | None) -> bool:
+    default = os.environ.get("KUBECONFIG")
+    if not path or not default:
+        return False
+    return Path(path).expanduser().resolve() == Path(default).expanduser().resolve()
 
 
 def _shorten(path: str) -> str:

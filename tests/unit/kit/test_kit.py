@@ -392,3 +392,12 @@ def test_the_connection_options_of_ansible_cfg_reach_old_and_new_hosts(write, pa
     assert f"SSH needs {tmp_path}/ssh.cfg" in " ".join(notes)
     use_config(path / "ansible.cfg")
     assert read()["vault-1"] == common
+
+
+@pytest.mark.parametrize(("variable", "is_kept"), [("laptop.conf", False), ("other.conf", True), ("", True)])
+def test_does_not_pin_the_kubeconfig_of_the_environment(write, path, tmp_path, monkeypatch, variable, is_kept):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("KUBECONFIG", variable)
+    pods = {"namespace": "vault", "kubeconfig": str(tmp_path / "laptop.conf")}
+    write(variables={"vault_recovery_kubernetes": pods}, hosts={}, url="https://vault-0:8200")
+    assert ("laptop.conf" in (path / "group_vars/all/cluster.yml").read_text()) == is_kept

@@ -7,6 +7,8 @@ from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError, RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.net import kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import lock_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Context
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import pod_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import RestoreRun
@@ -86,3 +88,13 @@ def test_only_the_quorum_recovery_refuses_the_policy():
     assert statefulset.find_refusal() == ""
     assert "delete statefulset vault --cascade=orphan" in statefulset.find_refusal(quorum=True)
     assert replace(statefulset, parallel=True).find_refusal(quorum=True) == ""
+
+
+def test_removes_the_lock_although_the_statefulset_is_missing(monkeypatch):
+    pods = {"namespace": "vault", "statefulset": "vault", "context": "lab"}
+    journal, settings = make_journal("abc", [RestoreRun()], {"kubernetes": pods, "holder": {"id": "ours"}})
+    objects = {"lease/vault-recovery": {"spec": {"holderIdentity": "ours"}}}
+    monkeypatch.setattr(kubectl.Kubectl, "get", lambda _self, name, **_options: objects.get(name))
+    monkeypatch.setattr(kubectl.Kubectl, "run", lambda _self, _delete, name, *_options: objects.pop(name))
+    lock_steps.unlock(Context(settings, journal, None))
+    assert not objects

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...base.errors import CustodesError
+from ...vault.statefulset import make_kubectl
 from ..engine import cluster_lock, pod_locks
 from ..engine.context import Context
 
@@ -45,7 +46,7 @@ def unlock(context: Context) -> None:
     run = context.run
     if run.kubernetes and not run.check_mode:
         try:
-            pod_locks.release_lease(context.statefulset, run.holder["id"])
+            pod_locks.release_lease(make_kubectl(run.kubernetes), run.kubernetes["statefulset"], run.holder["id"])
         except CustodesError as error:
             context.warn(f"Cannot remove the lock from the pods: {error}")
     if run.store_locked:

@@ -14,6 +14,7 @@ from typing import Any, Optional
 
 from ...base.errors import KubectlError
 from ...base.untrusted import DataError, load_json
+from ...net.kubectl import Kubectl
 from ...node.checks import MAX_AUDIT_DEVICES, STREAMS
 from ...vault.statefulset import StatefulSet
 
@@ -43,7 +44,7 @@ def lock_pods(
     """
     name = f"{statefulset.name}{_SUFFIX}"
     if writes and force_unlock:
-        release_lease(statefulset, force_unlock)
+        release_lease(statefulset.kubectl, statefulset.name, force_unlock)
     other = _create_lease(statefulset, holder, writes=writes)
     if other and (other["id"] == holder["id"] or (not writes and other["id"] == force_unlock)):
         other = None
@@ -67,12 +68,12 @@ def _create_lease(statefulset: StatefulSet, holder: Mapping[str, Any], *, writes
     except KubectlError as error:
         if error.reason != "AlreadyExists":
             raise
-        return _read_holder(statefulset)
+        return _read_holder(statefulset.kubectl, statefulset.name)
     return None
 
 
-def _read_holder(statefulset: StatefulSet) -> dict[str, Any]:
-    lease = statefulset.kubectl.get(f"lease/{statefulset.name}{_SUFFIX}", schema=_LEASE) or {}
+def _read_holder(kubectl: Kubectl, name: str) -> dict[str, Any]:
+    lease = kubectl.get(f"lease/{name}{_SUFFIX}", schema=_LEASE) or {}
     details = {}
     with suppress(DataError):
         details = load_json(((lease.get("metadata") or {}).get("annotations") or {}).get(_HOLDER, ""), dict)
@@ -81,10 +82,10 @@ def _read_holder(statefulset: StatefulSet) -> dict[str, Any]:
     return {**details, "id": identity if re.fullmatch(r"[\w.-]{1,64}", identity) else "unknown"}
 
 
-def release_lease(statefulset: StatefulSet, lock_id: str) -> None:
-    """Remove the lock if this recovery holds it. Raises KubectlError."""
-    if _read_holder(statefulset)["id"] == lock_id:
-        statefulset.kubectl.run("delete", f"lease/{statefulset.name}{_SUFFIX}", "--wait=false", "--ignore-not-found")
+def release_lease(kubectl: Kubectl, name: str, lock_id: str) -> None:
+    """Remove the lock of the StatefulSet `name`, which may not exist, if this recovery holds it. Raises KubectlError."""
+    if _read_holder(kubectl, name)["id"] == lock_id:
+        kubectl.run("delete", f"lease/{name}{_SUFFIX}", "--wait=false", "--ignore-not-found")
 
 
 def list_log_commands(statefulset: StatefulSet) -> dict[str, str]:
