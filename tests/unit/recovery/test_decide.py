@@ -33,6 +33,7 @@ VERIFY = "join read_canaries postcheck check_backups wait_redundant finish"
 GENERATED_NAME = {"temporary_cluster_name": "vault-cluster-0a1b2c3d"}
 MISSED_KEYS = NeedsRestart("MISSED_KEYS")
 NO_HOSTS = {"controls": False}
+PODS = {**NO_HOSTS, "kubernetes": {"statefulset": "vault"}}
 
 
 def make_run(changes):
@@ -189,6 +190,9 @@ def test_only_an_interrupted_recovery_starts_nodes(changes, expected):
         (GENERATED_NAME, Restart.TEMPORARY_NAME),
         ({**GENERATED_NAME, "drill": True}, None),
         ({**GENERATED_NAME, **NO_HOSTS}, None),
+        ({**GENERATED_NAME, **PODS}, Restart.TEMPORARY_NAME),
+        ({**GENERATED_NAME, **PODS, "seal_type": "shamir"}, None),
+        ({**GENERATED_NAME, **PODS, "absent_pods": ["c"]}, None),
     ],
 )
 def test_reason_for_a_restart(changes, expected):

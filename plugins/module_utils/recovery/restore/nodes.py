@@ -81,6 +81,13 @@ def _has_late_joiner(journal: Journal) -> bool:
     return bool(journal.run.excluded) and not journal.run.is_shamir
 
 
+def _can_restart_for_name(journal: Journal) -> bool:
+    if journal.run.kubernetes:
+        # Pods restart one at a time, so each must exist and unseal itself.
+        return not journal.run.is_shamir and not awaits_pods(journal.state)
+    return journal.get(RestoreRun).controls
+
+
 def needs_restart(journal: Journal) -> bool:
     """Return whether the plan cannot succeed without a restart after the restore."""
     return journal.get(RestoreRun).plan.standby_reads or _has_late_joiner(journal)
@@ -101,6 +108,6 @@ def restart_reason(journal: Journal, is_drill: bool = False) -> Restart | None:
         return Restart.STANDBY_READS
     if _has_late_joiner(journal) and can_restart(journal):
         return Restart.LATE_JOINER
-    if is_generated(state.get("temporary_cluster_name")) and progress.controls and not is_drill:
+    if is_generated(state.get("temporary_cluster_name")) and _can_restart_for_name(journal) and not is_drill:
         return Restart.TEMPORARY_NAME
     return None

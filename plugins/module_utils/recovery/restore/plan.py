@@ -188,6 +188,8 @@ def _list_steps(inputs: PlanInputs, source: Source, action: Action, set_aside: l
         )
     elif controls_new_cluster:
         yield "restart the server on every inventory host, if its configuration has no cluster_name"
+    elif inputs.is_in_pods and action in (INITIALIZE, CONTINUE) and source.seal_type != "shamir":
+        yield "restart every pod, if its configuration has no cluster_name"
     if source.seal_type == "shamir":
         yield "unseal every node with the key shares"
     yield "read the canaries on every node, and write the record"

@@ -42,6 +42,7 @@ class PlanInputs:
         login_method, login_options: see `login_check.login_problems`.
         allow_other_product: the operator accepts a snapshot of Vault on OpenBao, or the reverse.
         recovered_cluster_id: ID of the cluster, if a recent recovery from this snapshot has already succeeded.
+        is_in_pods: whether the nodes are pods.
         absent_pods: nodes that Kubernetes has yet to start. They are not in `nodes`.
         stopped: empty nodes that a previous run has stopped. They are not in `nodes`.
         controls: whether the playbook can stop and start every node.
@@ -72,6 +73,7 @@ class PlanInputs:
     allow_other_product: bool = False
     recovered_cluster_id: str | None = None
     stopped: Sequence[str] = ()
+    is_in_pods: bool = False
     absent_pods: Sequence[str] = ()
     controls: bool = False
     movable: Collection[str] = ()

@@ -188,6 +188,7 @@ def _make_plan(context: Context) -> dict[str, Any]:
         generate_root_enabled=settings.generate_root_enabled,
         allow_other_product=settings.allow_other_product,
         stopped=state["stopped"],
+        is_in_pods=bool(context.run.kubernetes),
         absent_pods=state.get("absent_pods", []),
         controls=progress.controls,
         movable=with_directory if progress.controls else set(),
