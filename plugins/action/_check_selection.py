@@ -8,8 +8,10 @@ from __future__ import annotations
 from typing import Any
 
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.inventory_files import find_problems
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.selection import Needs, Selection, find_refusal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import LONG, SHORT, parse_pods
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 
 SPEC: dict[str, dict[str, Any]] = {
@@ -30,12 +32,15 @@ class ActionModule(Action):
         super().run(tmp, task_vars)
         needs = Needs(**self.validate_argument_spec(argument_spec=SPEC)[1])
         variables = task_vars or {}
+        try:
+            # In a role's variables, Ansible would bury this error in the text of the template.
+            parse_pods(self._templar.template(variables.get(SHORT, "")), SHORT)
+        except ConfigError as error:
+            return {"failed": True, "msg": f"{error} Nothing was changed."}
         problems = find_problems(map(str, variables["ansible_inventory_sources"]))
         for problem in problems:
             Display().warning(problem)
-        names_nodes = any(
-            name in variables for name in ("vault_recovery_nodes", "vault_recovery_kubernetes", "vault_kubernetes")
-        )
+        names_nodes = any(name in variables for name in ("vault_recovery_nodes", LONG, SHORT))
         selection = Selection(
             hosts=set(variables["ansible_play_hosts_all"]),
             match=self._match,

@@ -37,10 +37,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option, read_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_route import find_route
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import (
     LONG,
     SHORT,
-    find_route,
     select_pods,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels

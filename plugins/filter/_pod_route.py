@@ -9,10 +9,12 @@ import os
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter._pods import pods
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import find_route
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_route import find_route
 
 DOCUMENTATION = r"""
 name: _pod_route
@@ -60,9 +62,16 @@ def pod_route(options: Mapping[str, Any], long: object, short: object) -> dict[s
     return find_route(controller_connection({**read_options(os.environ), **given, "kubernetes": selected}))
 
 
+def _filter(options: Mapping[str, Any], long: object, short: object) -> dict[str, Any]:
+    try:
+        return pod_route(options, long, short)
+    except CustodesError as error:
+        raise AnsibleFilterError(str(error)) from None
+
+
 class FilterModule:
     """Register the filter."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
         """Return the filter by its name."""
-        return {"_pod_route": pod_route}
+        return {"_pod_route": _filter}

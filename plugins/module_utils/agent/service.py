@@ -62,6 +62,7 @@ PURGE_PATTERNS = {
         "state.json*",
         "memory.json*",
         "sweep.json",
+        "pod-server",
         "config.json",
         LOCK,
         ".*.partial",

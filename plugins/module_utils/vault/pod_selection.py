@@ -1,20 +1,15 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Select the pods of a cluster from the user's variables, and find the address of one of them."""
+"""Select the pods of a cluster from the user's variables."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from contextlib import suppress
 from typing import Any
 
-from ..base.errors import ConfigError, VaultConfigError
-from .client import VaultClient
-from .connection import Connection
-from .health import read_health
-from .statefulset import open_statefulset
+from ..base.errors import ConfigError
 
 LONG, SHORT = VARIABLES = ("vault_recovery_kubernetes", "vault_kubernetes")
 _OPTIONS = ("namespace", "statefulset", "kubeconfig", "context")
@@ -26,13 +21,14 @@ def select_pods(long: object, short: object = None) -> dict[str, Any]:
 
     `short` replaces only the parts that it names, so the context in a kit stays.
     """
-    options = {**_parse(long, LONG), **_parse(short, SHORT)}
+    options = {**parse_pods(long, LONG), **parse_pods(short, SHORT)}
     if options and "namespace" not in options:
         raise ConfigError(f"Cannot select the pods: the namespace is missing. Set {SHORT} to NAMESPACE/STATEFULSET.")
     return {"statefulset": "vault", **options} if options else {}
 
 
-def _parse(value: object, variable: str) -> dict[str, str]:
+def parse_pods(value: object, variable: str) -> dict[str, str]:
+    """Return the options that one variable sets. Raises ConfigError."""
     if not value:
         return {}
     if isinstance(value, Mapping):
@@ -46,19 +42,3 @@ def _parse(value: object, variable: str) -> dict[str, str]:
             "'kubectl get statefulsets --all-namespaces' lists both names."
         )
     return {name: item for name, item in match.groupdict().items() if item}
-
-
-def find_route(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return ``kubernetes`` with its context, and the ``url`` of a pod that serves requests, or else of the first pod.
-
-    `options` are those of a connection. Raises CustodesError.
-    """
-    statefulset = open_statefulset(options["kubernetes"])
-    routes = [{"kubernetes": statefulset.options, "url": url} for url in statefulset.urls.values()]
-    for route in routes:
-        connection = Connection.from_options({"timeout": 5, **options, **route, "retries": 0})
-        # The caller's own request reports a certificate that is not valid.
-        with suppress(VaultConfigError):
-            if read_health(VaultClient(connection), use_token=False).serving:
-                return route
-    return routes[0]
