@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import json
 import tempfile
 from collections.abc import Mapping
 from datetime import datetime, timezone
@@ -17,6 +16,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pod_target import open_kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan, CronJob
@@ -36,25 +36,27 @@ class ActionModule(Action):
         work = to_plain((task_vars or {})["__vault_protect_prepared"])
         job, plan = CronJob(**work["cronjob"]), ControllerPlan(**work["controller"])
         try:
-            return {"changed": self._apply(job, plan, needs_snapshot=work["needs_snapshot"])}
+            return self._apply(job, plan, needs_snapshot=work["needs_snapshot"])
         except (CustodesError, OSError) as error:
-            message = hide(str(error), work, [json.loads(job.secret)["stringData"]])
+            message = hide(str(error), work, [load_json(job.secret)["stringData"]])
             state = "The logins exist, and the kit has them. Fix the cause, and run the playbook again."
             return {"failed": True, "msg": f"Cannot set up the snapshots. {message} {state}"}
 
-    def _apply(self, job: CronJob, plan: ControllerPlan, *, needs_snapshot: bool) -> bool:
+    def _apply(self, job: CronJob, plan: ControllerPlan, *, needs_snapshot: bool) -> dict[str, Any]:
         kubectl = open_kubectl(plan.connection["kubernetes"], job.variables)
         manifest = Path(controller_path(job.variables["vault_snapshot_kubernetes_manifest"]))
-        objects = [json.loads(job.secret), *yaml.safe_load_all(manifest.read_text(encoding="utf-8"))]
+        objects = [load_json(job.secret), *yaml.safe_load_all(manifest.read_text(encoding="utf-8"))]
         has_changed = pod_job.apply(kubectl, objects, check_mode=self._task.check_mode)
         needs_job = has_changed or needs_snapshot or not pod_job.is_tested(pod_job.read_cronjob(kubectl))
         if self._task.check_mode:
-            return needs_job
+            return {"changed": needs_job, "snapshot": ""}
+        snapshot = ""
         if needs_job:
             snapshot = pod_job.run_job(kubectl)
             Display().display(f"A Job has stored {snapshot}.")
             Display().display(_read_back(plan.stores[0], snapshot))
-        return pod_job.prune(kubectl) or needs_job
+        has_pruned = pod_job.prune(kubectl)
+        return {"changed": needs_job or has_pruned, "snapshot": snapshot}
 
 
 def _read_back(options: Mapping[str, Any], snapshot: str) -> str:

@@ -33,4 +33,10 @@ EXAMPLES = r"""
   custodes.security_dr._vault_cronjob:
 """
 
-RETURN = r""" # """
+RETURN = r"""
+snapshot:
+  description: Name of the snapshot that the Job has stored. It is empty if no Job was run.
+  returned: success
+  type: str
+  sample: ""
+"""

@@ -81,7 +81,9 @@ def _move(resource: Options, saved: SavedNamespace, pods: Mapping[str, str]) -> 
 def start_backups(objects: list[Options], request: Mapping[str, Any]) -> str:
     """Apply the CronJob, and return the snapshot that its first Job has stored. Raises CustodesError."""
     pods = request["kubernetes"]
-    kubectl = Kubectl(objects[0]["metadata"]["namespace"], pods.get("kubeconfig"), pods.get("context"))
+    kubectl = Kubectl(
+        objects[0]["metadata"]["namespace"], pods.get("kubeconfig"), pods.get("context"), role="vault-snapshot"
+    )
     note = {"format": restore_note.FORMAT, **request["note"], "restored_at": int(time.time())}
     pod_job.apply(kubectl, objects)
     return pod_job.run_job(kubectl, partial(_add_note, note))
