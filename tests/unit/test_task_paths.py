@@ -58,6 +58,7 @@ REVIEWED_PATHS = {
     "The host is new, and safe_directory has given the directory to root.": ("__rebuild_plugin.dest",),
     "tempfile creates an unpredictable name exclusively.": ("dr_drill_host_detection_directory",),
     "The operator chose the path on the controller.": (
+        "__vault_protect_prepared.cronjob.secret_file",
         "monitoring_rules_kubernetes_manifest",
         "vault_snapshot_kubernetes_manifest",
     ),
