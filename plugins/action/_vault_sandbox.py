@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 from typing import Any
 
 from ansible.errors import AnsibleError
@@ -22,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sa
     Candidate,
     choose_place,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import pod_selection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
@@ -61,7 +63,16 @@ class ActionModule(Action):
         lender = Lender.find(self._variables) if has_choice else None
         if lender and (reason := lender.loan.find_obstacle(NodeOptions(), os.environ)):
             obstacle = escape_line(f"it {reason}")
+        if not obstacle and self._variables["groups"].get("vault") and not self._has_program():
+            obstacle = "neither vault nor bao is on its PATH"
         return {"obstacle": obstacle}
+
+    def _has_program(self) -> bool:
+        names = ("vault_escrow_binary", "vault_secrets_node", *pod_selection.VARIABLES)
+        sources = read_set(self._variables["hostvars"]["localhost"], names)
+        node = sources.pop("vault_secrets_node", {})
+        is_named = "vault_binary" in node or any(sources.values())
+        return is_named or any(map(shutil.which, ("vault", "bao")))
 
     def _survey(self) -> Result:
         channel = self._open_channel()

@@ -29,7 +29,14 @@ def protected(world):
     output = world.protect(vault_rpo=f"{checks.RPO}s").output
     checks.write_after_last_snapshot(world, "archived")
     (log_key,) = checks.read_log_keys(world)
-    return SimpleNamespace(output=output, log_key=log_key)
+    proof = world.start("prove-vault.yml", vault_key_shares=world.shares).finish()
+    return SimpleNamespace(output=output, log_key=log_key, proof=proof)
+
+
+def test_a_controller_without_the_program_proves_the_replay_on_the_node(protected):
+    output = check(protected.proof).output
+    assert "neither vault nor bao" in output
+    assert "The proof has used" in output
 
 
 def test_protection_proves_the_archive(protected):
