@@ -9,7 +9,7 @@ import base64
 import json
 import re
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -94,11 +94,9 @@ def apply(kubectl: Kubectl, objects: Sequence[Object], *, check_mode: bool = Fal
     return list(map(_get_content, before)) != list(map(_get_content, after))
 
 
-def run_job(kubectl: Kubectl, adjust: Callable[[dict[str, Any]], None] | None = None) -> str:
-    """Run the CronJob once, and return the name of the stored snapshot. `adjust` changes the pod's template."""
+def run_job(kubectl: Kubectl) -> str:
+    """Run the CronJob once, and return the name of the stored snapshot."""
     template = read_cronjob(kubectl)["spec"]["jobTemplate"]["spec"]
-    if adjust:
-        adjust(template["template"])
     # A retry would only delay the reason. The time to live removes the Job of an interrupted run.
     spec = {**template, "backoffLimit": 0, "ttlSecondsAfterFinished": 3600}
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"generateName": f"{NAME}-now-"}, "spec": spec}

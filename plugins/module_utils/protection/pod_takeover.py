@@ -5,13 +5,13 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import re
 import time
 from collections.abc import Mapping
 from copy import deepcopy
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +26,6 @@ from .site import KIT_KEY
 from .storage import Options
 
 _STORE = "vault_recovery_store"
-_NOTE = "security-dr.custodes/restored"
 
 
 def plan_takeover(
@@ -85,15 +84,23 @@ def start_backups(objects: list[Options], request: Mapping[str, Any]) -> str:
         objects[0]["metadata"]["namespace"], pods.get("kubeconfig"), pods.get("context"), role="vault-snapshot"
     )
     note = {"format": restore_note.FORMAT, **request["note"], "restored_at": int(time.time())}
-    pod_job.apply(kubectl, objects)
-    return pod_job.run_job(kubectl, partial(_add_note, note))
+    pod_job.apply(kubectl, add_note(objects, note))
+    return pod_job.run_job(kubectl)
 
 
-def _add_note(note: Options, pod: Options) -> None:
-    """Put the note of the restore beside the configuration. Later Jobs compare with the snapshot of this one."""
-    pod.setdefault("metadata", {}).setdefault("annotations", {})[_NOTE] = json.dumps(note)
-    file = {"path": Path(restore_note.NOTE_FILE).name, "fieldRef": {"fieldPath": f"metadata.annotations['{_NOTE}']"}}
-    volume = next(one for one in pod["spec"]["volumes"] if one["name"] == "config")
-    config = volume.pop("configMap")
-    config.pop("defaultMode", None)
-    volume["projected"] = {"sources": [{"configMap": config}, {"downwardAPI": {"items": [file]}}]}
+def add_note(objects: list[Options], note: Options) -> list[Options]:
+    """Return the objects with the note of the restore beside the configuration, so that no Job flags the restore."""
+    objects, file = deepcopy(objects), Path(restore_note.NOTE_FILE).name
+    config = next(one for one in objects if "snapshot.json" in one.get("data", {}))
+    config["data"][file] = json.dumps(note)
+    # The ConfigMap is immutable, so it needs a new name.
+    revision = hashlib.sha256(json.dumps(config).encode()).hexdigest()[:10]
+    old, new = config["metadata"]["name"], f"{pod_job.NAME}-{revision}"
+    config["metadata"]["name"] = new
+    cronjob = next(one for one in objects if one["kind"] == "CronJob")
+    for volume in cronjob["spec"]["jobTemplate"]["spec"]["template"]["spec"]["volumes"]:
+        if volume.get("configMap", {}).get("name") == old:
+            volume["configMap"]["name"] = new
+        if volume["name"] == "config":
+            volume["configMap"]["items"].append({"key": file, "path": file})
+    return objects

@@ -208,3 +208,14 @@ def test_takeover_moves_the_cronjob_and_keeps_the_writing_key_out_of_the_kit(kit
     assert config["data"]["snapshot.json"] == "http://vault-active.next.svc:8200"
     assert options["namespace"] == replace(saved.namespace, namespace="next", cronjob=[config])
     assert "writer" not in str(options)
+
+
+def test_every_job_gets_the_note_of_the_restore():
+    volumes = [{"name": name, "configMap": {"name": "old", "items": []}} for name in ("agent", "config")]
+    cronjob = {"kind": "CronJob", "spec": {"jobTemplate": {"spec": {"template": {"spec": {"volumes": volumes}}}}}}
+    config = {"kind": "ConfigMap", "metadata": {"name": "old"}, "data": {"snapshot.json": "{}"}}
+    config, cronjob = pod_takeover.add_note([config, cronjob], {"restored_at": 1})
+    assert config["data"]["restored.json"] == '{"restored_at": 1}'
+    assert json.dumps(cronjob).count(config["metadata"]["name"]) == 2
+    assert '"old"' not in json.dumps(cronjob)
+    assert '"path": "restored.json"' in json.dumps(cronjob)
