@@ -9,7 +9,7 @@ import re
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import IO, Any, Optional
 
@@ -62,7 +62,8 @@ class StatefulSet:
     @property
     def options(self) -> dict[str, str]:
         """The value of the connection option ``kubernetes`` that selects this StatefulSet, with its context."""
-        options = {**asdict(self.kubectl), "statefulset": self.name}
+        access = {"kubeconfig": self.kubectl.kubeconfig, "context": self.kubectl.context}
+        options = {"namespace": self.kubectl.namespace, **access, "statefulset": self.name}
         return {name: value for name, value in options.items() if value}
 
     @property

@@ -98,3 +98,8 @@ def test_removes_the_lock_although_the_statefulset_is_missing(monkeypatch):
     monkeypatch.setattr(kubectl.Kubectl, "run", lambda _self, _delete, name, *_options: objects.pop(name))
     lock_steps.unlock(Context(settings, journal, None))
     assert not objects
+
+
+def test_the_options_have_only_names_that_select_pods():
+    statefulset = replace(make_statefulset(), kubectl=kubectl.Kubectl("prod", context="lab"))
+    assert statefulset.options == {"namespace": "prod", "context": "lab", "statefulset": "vault"}
