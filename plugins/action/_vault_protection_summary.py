@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 from collections.abc import Mapping
 from contextlib import suppress
@@ -19,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import recall_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
@@ -101,7 +101,7 @@ class ActionModule(Action):
             return options, []
         try:
             manifest = Path(controller_path(job["variables"]["vault_snapshot_kubernetes_manifest"])).read_text("utf-8")
-            return saved_namespace.capture(options, manifest, json.loads(job["secret"]), recall_namespace(kit), _parse)
+            return saved_namespace.capture(options, manifest, load_json(job["secret"]), recall_namespace(kit), _parse)
         except (CustodesError, OSError) as error:
             return options, [f"The kit lacks the current Helm release and CronJob. {error}"]
 

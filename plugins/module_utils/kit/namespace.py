@@ -14,7 +14,7 @@ from typing import Any, Optional
 from ..base.errors import FileError, NewerFormatError
 from ..base.files import damaged_file_error, explain, read_json
 from ..base.formats import check_format
-from ..base.untrusted import DataError, check_types
+from ..base.untrusted import DataError, check_types, load_json
 
 FORMAT = 1
 """The version in FILE also applies to the encrypted files."""
@@ -102,6 +102,6 @@ def read_private(file: Path, decrypt: Decrypt) -> dict[str, Any]:
     if text is None:
         raise FileError(f"Cannot decrypt {file}. Set vault_kit_password, or take the file from a copy of the kit.")
     try:
-        return dict(json.loads(text.removeprefix(_START)))
-    except (ValueError, TypeError):
+        return dict(load_json(text.removeprefix(_START), dict, max_bytes=2**26))
+    except DataError:
         raise FileError(f"Cannot read {file}: it is not a JSON object. Correct it with 'ansible-vault edit'.") from None

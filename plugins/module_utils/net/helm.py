@@ -21,6 +21,7 @@ from ..base.command_output import hide_in_output
 from ..base.errors import KubectlError
 from ..base.redaction import list_values, mask_values
 from ..base.text import shorten_output
+from ..base.untrusted import load_json
 from .kubectl import Kubectl
 
 _INSTALL_SECONDS = 300
@@ -43,7 +44,7 @@ def read_release(kubectl: Kubectl, name: str) -> dict[str, Any]:
 def _decode(secret: Mapping[str, Any]) -> dict[str, Any]:
     try:
         packed = base64.b64decode(base64.b64decode(secret["data"]["release"]))
-        return dict(json.loads(gzip.decompress(packed)))
+        return dict(load_json(gzip.decompress(packed), dict, max_bytes=2**26))
     except (KeyError, ValueError, OSError, EOFError, zlib.error) as error:
         name = secret["metadata"]["name"]
         raise KubectlError(f"Cannot read the Secret {name} as a Helm release ({type(error).__name__}).") from None
