@@ -38,7 +38,7 @@ class ActionModule(Action):
         try:
             return self._apply(job, plan, needs_snapshot=work["needs_snapshot"])
         except (CustodesError, OSError) as error:
-            message = hide(str(error), work, [load_json(job.secret)["stringData"]])
+            message = hide(str(error), plan.stores[0], [load_json(job.secret)["stringData"]])
             state = "The logins exist, and the kit has them. Fix the cause, and run the playbook again."
             return {"failed": True, "msg": f"Cannot set up the snapshots. {message} {state}"}
 
