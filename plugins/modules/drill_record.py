@@ -70,6 +70,19 @@ options:
         description: Name of the operator.
         type: str
         required: true
+      approver:
+        description: Name of the person who approved the drill.
+        type: str
+        default: ""
+      participants:
+        description: Names of the other people who take part.
+        type: list
+        elements: str
+        default: []
+      not_drilled:
+        description: List of the missing variables, for each drill part that is not configured.
+        type: dict
+        default: {}
       reason:
         description: Reason for the drill.
         type: str

@@ -7,6 +7,11 @@ from __future__ import annotations
 
 from typing import Any, TypedDict
 
+RESTORED_ON, ISOLATED_NODE = "restored_on", "isolated_node"
+"""A measurement of the Vault part, and its value if the drill has no DR cluster."""
+DELIVERY, DELIVERED, ACCEPTED = "delivery", "delivered", "accepted"
+"""A measurement of a part that sends an alert, and its values. ACCEPTED means that the receiver was not queried."""
+
 
 class Objective(TypedDict):
     """The limit for the measurement of a drill part."""
@@ -52,11 +57,14 @@ class DrillRecord(TypedDict, total=False):
     id: str
     mode: str
     operator: str
+    approver: str
+    participants: list[str]
     reason: str
     environment: str
     window: str
     started_at: str
     scope: list[str]
+    not_drilled: dict[str, list[str]]
     versions: dict[str, str]
     parts: list[Part]
     findings: list[Finding]

@@ -63,7 +63,8 @@ class Drill:
         """Take the lock and create the journal. If the previous drill was killed, write its record first.
 
         Args:
-            details: mode, scope, operator, reason, versions, environment and window.
+            details: mode, scope, operator, reason, versions, environment, window, approver, participants, and
+                not_drilled, which has the missing variables of each part that is not configured.
             closed: findings to close, each with id, by and text.
 
         Returns:
@@ -107,6 +108,9 @@ class Drill:
             "mode": details["mode"],
             "scope": earlier.upgrade(list(details["scope"]), "scope"),
             "operator": details["operator"],
+            "approver": details.get("approver") or "",
+            "participants": list(details.get("participants") or []),
+            "not_drilled": dict(details.get("not_drilled") or {}),
             "reason": details.get("reason") or "",
             "versions": dict(details.get("versions") or {}),
             "environment": details.get("environment") or "",

@@ -5,6 +5,8 @@ dr_drill_parts: [vault, logs, certificates, alerting, host_detection, monitoring
 dr_drill_mode: rehearsal
 dr_drill_operator: ""
 dr_drill_reason: ""
+dr_drill_approver: ""
+dr_drill_participants: []
 # Name of the environment, such as production. To confirm a drill, repeat the name in dr_drill_confirm.
 dr_drill_environment: ""
 dr_drill_confirm: ""

@@ -31,6 +31,15 @@ argument_specs:
         description: Reason for the drill, for the record.
         type: str
         default: ""
+      dr_drill_approver:
+        description: Name of the person who approved the drill, for the record.
+        type: str
+        default: ""
+      dr_drill_participants:
+        description: Names of the other people who take part, for the record.
+        type: list
+        elements: str
+        default: []
       dr_drill_environment:
         description:
           - Name of the environment, such as V(production).

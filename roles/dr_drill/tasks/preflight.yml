@@ -18,6 +18,8 @@
       mode: "{{ dr_drill_mode }}"
       scope: "{{ __dr_drill_scope }}"
       operator: "{{ dr_drill_operator }}"
+      approver: "{{ dr_drill_approver }}"
+      participants: "{{ dr_drill_participants }}"
       reason: "{{ dr_drill_reason }}"
       versions:
         ansible: "{{ ansible_version.full }}"
