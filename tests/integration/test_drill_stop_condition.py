@@ -165,6 +165,7 @@ def test_drill_is_stopped_while_its_playbook_is_blocked(
         "dr_drill_alertmanagers": [alertmanager.url],
         "dr_drill_receiver": {"type": "webhook", "url": DEAD},
         "dr_drill_logs_fault": {"host": "localhost", "become": False, **options},
+        "dr_drill_logs_outage": 0,
         "dr_drill_logs_hosts": ["localhost"],
         "dr_drill_logs_marker_file": log["url"],
         "dr_drill_logs_primary": {"name": "primary", **log},

@@ -288,6 +288,7 @@ class DrillLab:
         fault = self._fault("loki", f"{primary.url}/ready", primary.become)
         self.variables |= {
             "dr_drill_logs_fault": fault,
+            "dr_drill_logs_outage": 1,
             "dr_drill_logs_hosts": ["site"],
             "dr_drill_logs_marker_file": str(log),
             "dr_drill_logs_primary": backends["primary"],

@@ -52,6 +52,7 @@ class Code(Enum):
     ROLL_BACK = "Roll back the fault"
     ENSURE_ROLLED_BACK = "Make sure that the fault is rolled back"
     LOG_LINE = "Log a unique line on the host"
+    HOLD_FAULT = "Hold the fault for dr_drill_logs_outage, except in a rehearsal"
     AWAIT_BACKLOG = "Wait until the primary backend has received the missed lines"
     CHECK_CERT_MANAGER = "Check that cert-manager can renew the certificate"
     CHECK_ENDPOINTS = "Check that every endpoint has a valid certificate"
@@ -173,7 +174,7 @@ def _steps(part: str, settings: Settings, dry_run: bool) -> tuple[list[Step], li
             Step(Code.LOG_LINE, "log_line", host, settings.of_host(host, "ansible_become", True))
             for host in settings.logs_hosts
         ]
-        return inject + lines, [roll_back, Step(Code.AWAIT_BACKLOG)]
+        return [*inject, *lines, Step(Code.HOLD_FAULT)], [roll_back, Step(Code.AWAIT_BACKLOG)]
     if part == "certificates":
         renew, endpoints = settings.certificates_renew, Step(Code.CHECK_ENDPOINTS)
         checks = [Step(Code.CHECK_CERT_MANAGER)] if "certificate" in renew else []

@@ -73,6 +73,7 @@ class Settings:
     logs_primary: Json
     logs_secondary: Json
     logs_objective: int
+    logs_outage: int
     logs_backlog_wait: int
     certificates_fault: Json
     certificates_endpoints: Sequence[Json]
@@ -226,6 +227,10 @@ def _check_part(settings: Settings, part: str) -> Iterator[str]:
             f"dr_drill_{part}_fault needs a host and exactly one of systemd_unit, kubernetes or commands. "
             f"Found: {', '.join(fault)}."
         )
+    primary, secondary = settings.logs_primary, settings.logs_secondary
+    is_one_backend = "url" in primary and all(primary.get(key) == secondary.get(key) for key in ("url", "tenant"))
+    if part == "logs" and is_one_backend:
+        yield "dr_drill_logs_secondary has the url of dr_drill_logs_primary, which the drill stops. Correct the url."
     renew = settings.certificates_renew
     if part == "certificates" and renew and "certificate" not in renew and not {"host", "command"} <= renew.keys():
         yield "dr_drill_certificates_renew needs either a certificate, or a host and a command."

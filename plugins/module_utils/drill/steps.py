@@ -12,7 +12,7 @@ from typing import Optional
 
 from ..base.command_output import hide_in_output
 from ..base.errors import DrillError
-from . import failover_steps, results, vault_steps
+from . import failover_steps, log_steps, results, vault_steps
 from .fault_options import read_ca
 from .part import merge_fault, skip_reason
 from .procedure import Code, Step
@@ -58,35 +58,6 @@ def _record_fault(part: RunningPart, step: Step, outcome: Json) -> None:
     part.result = merge_fault(part.result, {**outcome, "host": step.host, "state": step.state})
     if "stop_reason" in part.result and step.code is not Code.ENSURE_ROLLED_BACK:
         raise DrillError(part.result["failure_reason"])
-
-
-def _find_line(part: RunningPart, step: Step, outcome: Json) -> None:
-    settings, progress = part.settings, part.progress
-    if "marker" not in outcome:
-        raise DrillError(
-            f"Cannot log a line on {step.host}: the host is unreachable. Repair the host, or remove it from "
-            "dr_drill_logs_hosts."
-        )
-    # The line was logged after the end of the previous step.
-    line = {"item": step.host, "marker": outcome["marker"], "since": max(progress.done.values(), default=None)}
-    backends = [settings.logs_secondary, *([settings.logs_primary] if progress.dry_run else [])]
-    found = _search_logs(part, line, backends, settings.logs_objective)
-    progress.lines.append(line)
-    if not progress.dry_run:
-        result = results.logs_result([line], [found], settings.logs_secondary["name"])
-        slowest = max(result["measured"], part.result.get("measured") or 0)
-        part.record({**result, "measured": slowest})
-
-
-def _await_backlog(part: RunningPart, _step: Step, _outcome: Json) -> None:
-    primary, lines = part.settings.logs_primary, part.progress.lines
-    found = [_search_logs(part, line, [primary], part.settings.logs_backlog_wait) for line in lines]
-    result = results.logs_result(lines, found, primary["name"])
-    part.record({"measurements": {"backlog_seconds": result["measured"]}, "evidence": result["evidence"]})
-
-
-def _search_logs(part: RunningPart, line: Json, backends: list[Json], wait: int) -> Json:
-    return part.call("log_marker_info", marker=line["marker"], since=line["since"], backends=backends, wait=wait)
 
 
 def _check_endpoints(part: RunningPart, _step: Step, _outcome: Json) -> None:
@@ -313,13 +284,12 @@ def _await_prometheus_alert(part: RunningPart, _step: Step, _outcome: Json) -> N
 _STEPS: dict[Code, Callable[[RunningPart, Step, Json], Optional[Json]]] = {
     **vault_steps.STEPS,
     **failover_steps.STEPS,
+    **log_steps.STEPS,
     Code.CHECK_RECEIVER: _check_receiver,
     Code.CHECK_FAULT: _record_fault,
     Code.INJECT: _record_fault,
     Code.ROLL_BACK: _record_fault,
     Code.ENSURE_ROLLED_BACK: _record_fault,
-    Code.LOG_LINE: _find_line,
-    Code.AWAIT_BACKLOG: _await_backlog,
     Code.CHECK_CERT_MANAGER: _check_cert_manager,
     Code.CHECK_ENDPOINTS: _check_endpoints,
     Code.RENEW_WITHOUT_CA: _renew_without_ca,

@@ -59,6 +59,7 @@ dr_drill_logs_marker_file: ""
 dr_drill_logs_primary: {}
 dr_drill_logs_secondary: {}
 dr_drill_logs_objective: 30
+dr_drill_logs_outage: 75
 dr_drill_logs_backlog_wait: 120
 
 dr_drill_certificates_fault: {}

@@ -201,8 +201,17 @@ argument_specs:
         description: Seconds until the secondary backend must have the test line. Also accepts a duration, such as V(90s).
         type: raw
         default: 30
+      dr_drill_logs_outage:
+        description:
+          - Seconds for which the primary backend stays down after the last test line. The default outlasts three retries of Fluent Bit.
+          - Also accepts a duration, such as V(5m).
+        type: raw
+        default: 75
       dr_drill_logs_backlog_wait:
-        description: Seconds until the restarted primary backend must have the lines that it missed. Also accepts a duration, such as V(15m).
+        description:
+          - Seconds until the restarted primary backend must have the lines that it missed.
+            The drill adds three times O(dr_drill_logs_outage), because a shipper's retries slow down during an outage.
+          - Also accepts a duration, such as V(15m).
         type: raw
         default: 120
       dr_drill_certificates_fault:

@@ -44,6 +44,7 @@ __dr_drill_settings: >-
     'logs_primary': dr_drill_logs_primary,
     'logs_secondary': dr_drill_logs_secondary,
     'logs_objective': dr_drill_logs_objective | custodes.security_dr.duration('dr_drill_logs_objective', whole=true),
+    'logs_outage': dr_drill_logs_outage | custodes.security_dr.duration('dr_drill_logs_outage', whole=true),
     'logs_backlog_wait': dr_drill_logs_backlog_wait | custodes.security_dr.duration('dr_drill_logs_backlog_wait', whole=true),
     'certificates_fault': dr_drill_certificates_fault,
     'certificates_endpoints': dr_drill_certificates_endpoints,

@@ -21,14 +21,14 @@ ABSENT = {"arrived": False, "problem": ""}
 @pytest.mark.parametrize(
     ("part", "progress", "changes", "codes"),
     [
-        ("logs", {}, {}, f"{INJECT} LOG_LINE LOG_LINE ROLL_BACK AWAIT_BACKLOG"),
+        ("logs", {}, {}, f"{INJECT} LOG_LINE LOG_LINE HOLD_FAULT ROLL_BACK AWAIT_BACKLOG"),
         ("vault", {}, {}, "CHECK_ISOLATION LOCK PLAN INITIALIZE RESTORE VERIFY"),
         ("vault", {"has_leftovers": True}, {}, "CHECK_ISOLATION LOCK WIPE_EARLIER PLAN INITIALIZE RESTORE VERIFY"),
         ("vault", DRY | {"has_leftovers": True}, {}, "CHECK_ISOLATION PLAN"),
         ("vault", ENDED, {}, ""),
         ("vault", ENDED | {"done": {"CHECK_ISOLATION": 1}}, {}, "DELETE_SNAPSHOTS UNLOCK"),
         ("vault", ENDED | {"done": {"CHECK_ISOLATION": 1, "PLAN": 2}}, {}, "DELETE_SNAPSHOTS WIPE UNLOCK"),
-        ("logs", DRY, {}, "CHECK_FAULT LOG_LINE LOG_LINE"),
+        ("logs", DRY, {}, "CHECK_FAULT LOG_LINE LOG_LINE HOLD_FAULT"),
         ("logs", ENDED, {}, "ENSURE_ROLLED_BACK"),
         ("logs", DRY | ENDED, {}, ""),
         ("logs", {"skipped": True}, {}, ""),

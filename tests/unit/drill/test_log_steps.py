@@ -1,0 +1,42 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the outage of the logs part, with a simulated clock and simulated searches."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime, timezone
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import check
+from unit.drill.samples import NOW, running, settings
+
+
+@pytest.mark.parametrize(
+    ("dry_run", "timer", "pauses", "is_short"),
+    [(False, 600, [75], False), (False, 60, [30], True), (True, 600, [], False), (True, 60, [], True)],
+)
+def test_the_fault_outlasts_three_retries_but_not_the_timer(dry_run, timer, pauses, is_short):
+    slept = []
+    part = running("logs", None, {"dry_run": dry_run, "done": {"ROLL_BACK_EARLIER": NOW - 10, "LOG_LINE": NOW}})
+    part = replace(part, sleep=slept.append, settings=settings(rollback_after=timer))
+    steps.run(part, Step(Code.HOLD_FAULT), {})
+    assert (slept, "findings" in part.result) == (pauses, is_short)
+
+
+def test_a_line_is_lost_only_after_the_backoff_of_a_sound_pipeline():
+    line = {"item": "app-1", "marker": "m", "since": NOW}
+    part = running("logs", lambda *_call: {"failed": True, "msg": "Not found."}, {"lines": [line]})
+    with pytest.raises(DrillError, match=r"app-1.*retry_limit"):
+        steps.run(part, Step(Code.AWAIT_BACKLOG), {})
+    assert part.calls[0][1]["wait"] == 345
+
+
+def test_a_rehearsal_finds_that_the_fault_stops_both_backends():
+    backends = {f"logs_{name}": {"name": name, "url": "https://loki.example.com"} for name in ("primary", "secondary")}
+    with pytest.raises(DrillError, match="dr_drill_logs_secondary"):
+        check(settings(mode="rehearsal", **backends), datetime.fromtimestamp(NOW, timezone.utc))
