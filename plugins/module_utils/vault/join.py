@@ -140,4 +140,7 @@ def _describe_leader(leader: VaultClient) -> dict[str, str]:
         body["leader_ca_cert"] = decode_certificates(read_regular(Path(connection.ca_cert).resolve(), MAX_BYTES))
     if connection.tls_server_name:
         body["leader_tls_servername"] = connection.tls_server_name
+    elif connection.kubernetes:
+        # A certificate lacks the pod's IP address. The controller verifies this name through its port-forward.
+        body["leader_tls_servername"] = "127.0.0.1"
     return body
