@@ -2,12 +2,12 @@
 # Run the quarterly disaster recovery drill: stop services, check that the remaining services keep working, measure the
 # recovery, and record the result.
 #
-#   ansible-playbook -i inventory custodes.security_dr.dr_drill -e @drill.yml -e dr_drill_operator=alice
-#   ansible-playbook -i inventory custodes.security_dr.dr_drill -e @drill.yml -e dr_drill_operator=alice \
+#   cd vault-kit && ansible-playbook dr-drill.yml
+#   ansible-playbook -i inventory custodes.security_dr.dr_drill -e @drill.yml \
 #     -e dr_drill_mode=drill -e dr_drill_confirm=production --tags logs,alerting \
 #     -e '{"dr_drill_window": {"begin": "2026-11-27T20:00Z", "end": "2026-11-27T22:00Z"}}'
 #
-# Unless you set dr_drill_mode=drill, the playbook runs a rehearsal, which stops nothing and only checks that a drill is possible.
+# Each configured part runs. Except through the kit's dr-drill.yml, the default mode is a rehearsal, which only checks that a drill is possible.
 # The drill has six parts, and an optional seventh that moves the production Vault to the second site and back (--tags failover).
 # If one part fails, the other parts still run. At the end of each part, the drill starts the stopped
 # service again. If the controller fails, a rollback timer on the host restarts the service. If a real alert fires, the drill
@@ -27,6 +27,36 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+- name: Start the disaster recovery drill
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tags: always
+  tasks:
+    - name: Preflight - check that the drill may start
+      ansible.builtin.import_role:
+        name: custodes.security_dr.dr_drill
+        tasks_from: preflight
+
+# With a DR cluster, this play has no hosts. A refused store or a missing sandbox fails the Vault part, so that the record has the reason.
+- name: Prepare the isolated node
+  hosts: "{{ hostvars.localhost.__dr_drill_checked.sandbox_hosts | default('!all') }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tags: always
+  tasks:
+    - name: Choose the store in a recovery kit
+      ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        __kit_store_snapshot: latest
+        __kit_store_required: false
+
+    - name: Choose the place of the sandbox
+      ansible.builtin.import_tasks: tasks/choose_sandbox.yml
+      vars:
+        __choose_sandbox_is_optional: true
+      when: hostvars['localhost'].vault_secrets_node.isolation_ensured_by | default('') is falsy
+
 - name: Run the disaster recovery drill
   hosts: localhost
   strategy: ansible.builtin.linear
@@ -36,12 +66,7 @@
   # If a host is unreachable, only the current drill part fails. The playbook must still roll back the fault and write the record.
   ignore_unreachable: true
   tasks:
-    - name: Preflight - check that the drill may start
-      ansible.builtin.import_role:
-        name: custodes.security_dr.dr_drill
-        tasks_from: preflight
-
-    - name: Part 1 - Vault - restore the newest snapshot into the isolated DR cluster
+    - name: Part 1 - Vault - restore the newest snapshot on one isolated node, or into the DR cluster
       ansible.builtin.include_role: &part
         name: custodes.security_dr.dr_drill
         tasks_from: part

@@ -1,12 +1,14 @@
 ---
 # Verify that the drill records were not modified.
 #
+#   cd vault-kit && ansible-playbook verify-drill-records.yml
 #   ansible-playbook custodes.security_dr.verify_drill_records -e dr_drill_records=/var/lib/dr-drills
 #
-# dr_drill_records           directory that contains the records.
+# dr_drill_records           directory that contains the records. Default: dr-drills.
 # dr_drill_known_sha256      a record hash that you stored elsewhere, such as in the last drill's ticket. Without this hash, the playbook
 #   cannot detect that the newest records were removed. If the records are also unsigned, it cannot detect that all records were rewritten.
 # dr_drill_verify_signature  options for the drill_signature module, such as {method: ssh, key: …, allowed_signers: …}.
+#   The kit's playbook defaults to the kit's key, unless dr_drill_signature is set.
 #
 # The playbook changes nothing. If it fails, see docs/guides/drills.md#records.
 
@@ -28,8 +30,11 @@
   gather_facts: false
   vars:
     # Resolve a relative path against the working directory. By default, Ansible would use the playbook directory.
-    __dr_drill_directory: "{{ dr_drill_records | custodes.security_dr.controller_path }}"
+    __dr_drill_directory: "{{ dr_drill_records | default('dr-drills') | custodes.security_dr.controller_path }}"
     __dr_drill_known_sha256: "{{ dr_drill_known_sha256 | default(lookup('custodes.security_dr.renamed', 'dr_drill_known_sha256')) }}"
+    __dr_drill_kit_signer: {method: ssh, key: dr-drill, allowed_signers: dr-drill-key/allowed_signers}
+    __dr_drill_default_signer: "{{ __dr_drill_kit_signer if __kit_entry_point is defined and not dr_drill_signature | default({}) else {} }}"
+    __dr_drill_signer: "{{ dr_drill_verify_signature | default(__dr_drill_default_signer) }}"
   tasks:
     - name: Verify the hashes of the records
       custodes.security_dr.drill_record:
@@ -47,11 +52,11 @@
       custodes.security_dr.drill_signature:
         path: "{{ __dr_drill_directory }}"
         state: verified
-        allowed_signers: "{{ dr_drill_verify_signature.allowed_signers | default('') | custodes.security_dr.controller_path | default(omit, true) }}"
+        allowed_signers: "{{ __dr_drill_signer.allowed_signers | default('') | custodes.security_dr.controller_path | default(omit, true) }}"
       module_defaults:
-        custodes.security_dr.drill_signature: "{{ dr_drill_verify_signature | default({}) }}"
+        custodes.security_dr.drill_signature: "{{ __dr_drill_signer }}"
       register: __dr_drill_signatures
-      when: dr_drill_verify_signature | default({}) | length > 0
+      when: __dr_drill_signer | length > 0
 
     - name: Show the result and the checks that were not possible
       ansible.builtin.debug:
@@ -62,7 +67,7 @@
           {{ 'none modified' if __dr_drill_all_signed or __dr_drill_verified.not_checked | length == 0 else 'but only against each other' }}.
           The newest hash is {{ __dr_drill_verified.newest_sha256 | default('none', true) }}
         __dr_drill_checked:
-          - "{{ 'Checked: Each record has a valid signature of ' ~ dr_drill_verify_signature.key if __dr_drill_all_signed else '' }}"
+          - "{{ 'Checked: Each record has a valid signature of ' ~ __dr_drill_signer.key if __dr_drill_all_signed else '' }}"
           - "{{ 'Checked: A record has the known hash ' ~ __dr_drill_known_sha256 if __dr_drill_known_sha256 else '' }}"
         __dr_drill_all_signed: "{{ __dr_drill_signatures.unsigned is defined and __dr_drill_signatures.unsigned | length == 0 }}"
         __dr_drill_signature_gap: >-

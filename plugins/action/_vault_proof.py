@@ -43,7 +43,10 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
     to_plain,
 )
 
-SPEC: dict[str, dict[str, Any]] = {"servers": {"type": "dict", "default": {}}}
+SPEC: dict[str, dict[str, Any]] = {
+    "servers": {"type": "dict", "default": {}},
+    "for_drill": {"type": "bool", "default": False},
+}
 _RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")
 """The options of a recovery that decide which snapshot it restores, and how it verifies the result."""
 _VARIABLES = (
@@ -64,20 +67,22 @@ class ActionModule(Action):
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
         super().run(tmp, task_vars)
-        servers = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1]["servers"])
+        args = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1])
         variables: dict[str, Any] = {}
         secrets: list[Any] = []
         host = to_plain((task_vars or {}).get("__vault_sandbox", {}).get("host", ""))
         stack = ExitStack()
         try:
             variables = read_set((task_vars or {})["hostvars"]["localhost"], _VARIABLES)
+            if args["for_drill"]:
+                variables.pop("vault_binary", None)
             recovery, node = _read_recovery(variables), _read_node(variables.get("vault_secrets_node", {}))
             lender = Lender.find(task_vars or {})
             if not host:
                 node = lender.lend(stack, node) if lender else node
                 _require_program(node)
                 node = _ask_seal_secret(node)
-            request = _build_request(variables, servers, recovery, node)
+            request = _build_request(variables, args["servers"], recovery, node)
             secrets = [
                 lender.loan.secrets if lender else [],
                 request.key_shares,
@@ -94,6 +99,9 @@ class ActionModule(Action):
             else:
                 record = prove(request, os.environ, stores_result=not self._task.check_mode)
             record = mask_values(record, [value for value in list_values(secrets) if len(value) >= 8])
+            source = record.pop("source")
+            if args["for_drill"]:
+                return {"changed": False, "proof": record, "source": source}
             files = self._show(record, Path(controller_path(variables.get("vault_proof_directory") or ".")))
         except (CustodesError, AnsibleError, OSError, ValueError) as error:
             return {"failed": True, "msg": hide(str(error), variables, secrets)}

@@ -11,20 +11,23 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kit_key import provide_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import (
-    DESCRIPTIONS,
     Code,
     Progress,
     Step,
     decide,
+    describe,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunModule, RunningPart
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Json, Settings, check
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 
 SPEC: dict[str, Json] = {
@@ -50,7 +53,8 @@ class ActionModule(Action):
         result: Json = {"changed": False}
         try:
             if options["phase"] == "check":
-                return check(settings, datetime.now(timezone.utc))
+                checked = check(settings, datetime.now(timezone.utc))
+                return {**checked, "signature": self._provide_kit_key(settings, variables)}
             if options["phase"] == "conclude":
                 return conclude(settings, options["outcome"], self._task.check_mode)
             drill = Drill(Path(settings.records), check_mode=self._task.check_mode)
@@ -58,6 +62,20 @@ class ActionModule(Action):
         except CustodesError as error:
             values = {"failed": True, "msg": escape_message(str(error)), "error_type": type(error).__name__}
         return {**result, **values}
+
+    def _provide_kit_key(self, settings: Settings, variables: Json) -> Json:
+        kit = find_kit(variables.get("ansible_inventory_sources", ()))
+        if not kit or settings.has_signature or self._task.check_mode:
+            return {}
+        try:
+            return provide_key(kit)
+        except CustodesError as error:
+            advice = "Repair that, or set dr_drill_signature."
+            if "__kit_entry_point" in variables:
+                raise DrillError(f"{error} The drill was not started. {advice}") from error
+            # A scheduled rehearsal may use a kit that it cannot write to.
+            Display().warning(escape_message(f"{error} The record will not be signed. {advice}"))
+            return {}
 
     def _run_module(self, variables: Json, task_result: Json, name: str, options: Json, check_mode: bool) -> Json:
         task_check_mode = self._task.check_mode
@@ -85,7 +103,7 @@ def _advance(drill: Drill, settings: Settings, options: Json, run_module: RunMod
             return steps.run(part, Step(**{**fields, "code": Code[step["code"]]}), options["outcome"])
         if phase == "start":
             steps.observe(part)
-            title, description = DESCRIPTIONS[name]
+            title, description = describe(name, settings)
             maximum = float(settings.objective(name))
             now = datetime.now(timezone.utc)
             drill.start_part(name, title, {"description": description, "maximum": maximum, "unit": "s"}, now)

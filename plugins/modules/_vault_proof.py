@@ -10,7 +10,7 @@ DOCUMENTATION = r"""
 module: _vault_proof
 short_description: (Internal) Prove the newest snapshot, the recovery kit, the key shares and a new server program
 description:
-  - This module is private to the playbook C(prove_vault), whose variables it reads. It can change in any release.
+  - This module is private to the drill and to C(prove_vault), whose variables it reads. It can change in any release.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -29,6 +29,10 @@ options:
     description: The result of the module C(_vault_configuration_info), by the name of each node.
     type: dict
     default: {}
+  for_drill:
+    description: Whether to return the checks for a drill to judge, without a page and without a second program.
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""

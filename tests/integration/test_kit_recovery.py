@@ -149,6 +149,32 @@ def test_a_moved_kit_recovers_the_cluster_without_an_argument(lab, tmp_path, req
     assert f"task path: {ROOT}" not in finished.output
 
 
+def test_one_command_gives_a_report_that_passes_the_audit_of_the_guide(lab, tmp_path, request):
+    origin = make_origin(lab, "kit-drill", nodes=1, awskms=False, database=False)
+    request.addfinalizer((cluster := origin.cluster).destroy)
+    kit = write_kit(lab, cluster, origin.seed, tmp_path)
+    own = {"vault_secrets_node": node_options(lab, cluster, tmp_path / "work")}
+    (kit / "group_vars/all/local.yml").write_text(json.dumps(own))
+    shares = [(f"Key share {number}.", share) for number, share in enumerate([*cluster.keys, ""], 1)]
+
+    drilled = run_in_kit(kit, "dr-drill.yml", *shares)
+
+    [file] = kit.glob("dr-drills/drill-*.json")
+    record = json.loads(file.read_text())
+    assert (record["mode"], record["scope"], record["verdict"]) == ("drill", ["vault"], "passed")
+    assert record["not_drilled"]["alerting"] == ["dr_drill_alertmanagers"]
+    assert "one isolated node" in (kit / "dr-drills/report.html").read_text()
+    assert not [key for key in cluster.keys if key in drilled.output + file.read_text()]
+    shutil.copytree(kit / "dr-drills", kit / "records")
+    shutil.copy(kit / "dr-drill-key/allowed_signers", kit)
+    guide = [command.text for command in commands((ROOT / "docs/guides/drills.md").read_text())]
+    in_kit, by_auditor = (text.replace("HASH", record["sha256"]) for text in guide if "HASH" in text)
+    for audit in (in_kit, by_auditor):
+        output = run_in_kit(kit, audit.removeprefix("ansible-playbook ").replace("\\\n", "")).output
+        assert "Each record has a valid signature" in output
+        assert "Not checked" not in output
+
+
 def test_the_rehearsal_of_the_guide_keeps_its_own_records(lab, tmp_path, request):
     """The emptied node of the source cluster is the spare node."""
     origin = make_origin(lab, "kit-rehearsal", nodes=1, awskms=False, database=False)

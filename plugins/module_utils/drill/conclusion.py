@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from .record import PASSED
+from .record import FAILED, PASSED
 from .settings import Json, Settings
 
 
@@ -13,7 +13,8 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
     """Return the ``summary``, the ``heartbeat`` to ping, and the ``failure`` (empty if the playbook succeeds).
 
     Args:
-        outcome: the results of the tasks that wrote the ``record``, the ``signatures`` and the ``report``.
+        outcome: the results of the tasks that wrote the ``record``, the ``signatures`` and the ``report``, and the
+            ``summaries`` of this run's parts by name.
     """
     has_heartbeat = settings.mode in settings.heartbeats
     if check_mode:
@@ -21,7 +22,11 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
     record, file = outcome["record"]["record"], outcome["record"]["record_file"]
     passed = record["verdict"] == PASSED
     note = [] if settings.mode == "drill" else ["This rehearsal has checked only the prerequisites of each part."]
-    summary = [*note, *(f"{part['verdict']}: {part['title']}" for part in record["parts"]), file]
+    summary = [*note, *(f"{part['verdict']}: {part['title']}" for part in record["parts"])]
+    summary += [f"not drilled: {part} needs {', '.join(names)}" for part, names in settings.not_drilled.items()]
+    if outcome["report"].get("changed"):
+        summary.append(f"Report: {settings.records}/report.html")
+    summary += [f"Hash for the ticket: {record['sha256']}", file]
     tasks = [*outcome["signatures"].get("results", []), outcome["report"]]
     messages = [*(task.get("msg") for task in tasks), outcome["record"].get("metrics_problem")]
     if errors := " ".join(dict.fromkeys(filter(None, messages))):
@@ -31,13 +36,15 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
         )
         return {"summary": summary, "ping": False, "passed": passed, "failure": failure}
     # A run that --tags limits to some parts must not hide that the other parts are overdue.
-    ping = has_heartbeat and (not passed or set(settings.parts) <= set(settings.scope))
-    return {"summary": summary, "ping": ping, "passed": passed, "failure": "" if passed else _explain(record, file)}
+    ping = has_heartbeat and (not passed or set(settings.wanted_parts) <= set(settings.scope))
+    failure = "" if passed else _explain(record, outcome["summaries"], file)
+    return {"summary": summary, "ping": ping, "passed": passed, "failure": failure}
 
 
-def _explain(record: Json, file: str) -> str:
-    failed = {part["name"] for part in record["parts"] if part["verdict"] != PASSED}
-    findings = [item["text"] for item in record["findings"] if item["status"] == "open" and item["part"] in failed]
+def _explain(record: Json, summaries: Json, file: str) -> str:
+    """The open findings cannot explain this run, because they include those of earlier runs."""
+    failed = [part["name"] for part in record["parts"] if part["verdict"] == FAILED]
+    causes = [f"{summaries[name].removesuffix('.')}." for name in failed]
     reason = [f"Reason: {record['abort_reason'].removesuffix('.')}."] if record["abort_reason"] else []
     first = f"The {record['mode']} {'was aborted' if reason else 'completed'} and has not passed."
-    return " ".join([first, *findings, *reason, f"The record is {file}."])
+    return " ".join([first, *causes, *reason, f"The record is {file}."])

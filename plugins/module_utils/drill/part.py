@@ -42,6 +42,11 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
     end = parse_exact_time(normalize_time(window_end))
     if format_exact_time(now)[:prefix_length] >= (format_exact_time(end) if end else window_end)[:prefix_length]:
         return f"the maintenance window ended at {window_end}"
+    return describe_real_alerts(firing)
+
+
+def describe_real_alerts(firing: Mapping[str, Any]) -> str:
+    """Return the reason to skip a part for a result of alertmanager_alert_info, or an empty string."""
     if "alerts" not in firing:
         return str(firing.get("msg") or "Alertmanager was not queried")
     names = dict.fromkeys(alert["labels"].get("alertname", "unnamed") for alert in firing["alerts"])

@@ -70,6 +70,7 @@ class Code(Enum):
     SCAN_AGAIN = "Scan the host again to resolve its alert"
     CHECK_NO_EARLIER_ALERT = "Check that there is no earlier alert from the secondary Prometheus server"
     AWAIT_PROMETHEUS_ALERT = "Wait for the alert from the secondary Prometheus server"
+    PROVE = "Restore the newest snapshot on one isolated node"
     CHECK_ISOLATION = "Check that the DR cluster cannot reach production"
     LOCK = "Lock the DR cluster"
     WIPE_EARLIER = "Delete the data left by a killed drill"
@@ -146,6 +147,14 @@ class Progress:
     has_stayed: bool = False
 
 
+def describe(part: str, settings: Settings) -> tuple[str, str]:
+    """Return the title of a part, and the description of its objective."""
+    title, objective = DESCRIPTIONS[part]
+    if part == "vault" and not settings.has_dr_cluster:
+        return title, "time until the snapshot is restored and checked on one isolated node"
+    return title, objective
+
+
 def decide(part: str, settings: Settings, progress: Progress) -> list[Step]:
     """Return the steps that come next. The playbook runs them until one fails, and then asks again for the cleanup."""
     if progress.skipped:
@@ -153,7 +162,7 @@ def decide(part: str, settings: Settings, progress: Progress) -> list[Step]:
     if progress.ended:
         return list(_cleanup(part, settings, progress))
     if part == "vault":
-        return list(_vault(progress))
+        return list(_vault(progress)) if settings.has_dr_cluster else [Step(Code.PROVE, "isolated_node")]
     if part == "failover":
         move = Code.PLAN_FAILOVER if progress.dry_run else Code.FAIL_OVER
         return [Step(Code.CHECK_SITES, "sites"), Step(move, "failover")]

@@ -13,6 +13,7 @@ from typing import Any
 
 from ..base.errors import DrillError
 from ..base.times import normalize_time, parse_exact_time
+from ..base.user import user_name
 from ..net.addresses import normalize_address
 from ..vault.addresses import spelled_as
 
@@ -20,15 +21,18 @@ Json = dict[str, Any]
 
 # The variables that each part needs, without their prefix. The parts are in the order in which they run.
 _REQUIRED = {
-    "vault": ["vault_hosts", "vault_unreachable", "vault_recovery_canaries", "vault_recovery_snapshot"],
+    "vault": ["vault_recovery_snapshot"],
     "logs": ["logs_fault", "logs_hosts", "logs_primary", "logs_secondary"],
     "certificates": ["certificates_fault", "certificates_endpoints", "certificates_ca_cert", "certificates_renew"],
-    "alerting": ["alertmanagers", "receiver"],
+    "alerting": ["alertmanagers"],
     "host_detection": ["host_detection_host", "host_detection_fault", "host_detection_receiver"],
     "monitoring": ["monitoring_fault", "alertmanagers", "receiver"],
     "failover": ["vault_recovery_canaries"],
 }
+_REQUIRED_BY_DR_CLUSTER = ["vault_hosts", "vault_unreachable", "vault_recovery_canaries"]
 PARTS = list(_REQUIRED)
+_DEFAULT_PARTS = [part for part in PARTS if part != "failover"]
+_STOP_NOTHING = ("vault", "alerting")
 FAULT_TYPES = ("systemd_unit", "kubernetes", "commands")
 
 
@@ -51,6 +55,7 @@ class Settings:
     confirm: str
     window: Mapping[str, str]
     records: str
+    has_signature: bool
     heartbeats: Json
     rollback_after: int
     fault_wait: int
@@ -100,15 +105,58 @@ class Settings:
     hostvars: Mapping[str, Mapping[str, Any]]
 
     @property
-    def scope(self) -> list[str]:
-        """The parts that the variables and the tags select. The failover is no default part, so its tag adds it."""
+    def operator_name(self) -> str:
+        """The operator, who is by default the user of the controller."""
+        return self.operator.strip() or user_name()
+
+    @property
+    def has_dr_cluster(self) -> bool:
+        """Whether the Vault part is meant for DR hosts. Otherwise, it restores on one isolated node."""
+        return bool(self.vault_hosts or self.vault_unreachable)
+
+    @property
+    def wanted_parts(self) -> list[str]:
+        """The parts that the user has named or has begun to configure. The failover joins only by its name."""
         parts = [*self.parts, *({"failover"} & set(self.tags) - set(self.parts))]
-        return [part for part in parts if {"all", part} & set(self.tags) and part not in self.skip_tags]
+        has_own_list = list(self.parts) != _DEFAULT_PARTS or self.of_host("localhost", "dr_drill_parts")
+        if has_own_list:
+            return parts
+        return [part for part in parts if part in self.tags or self._has_own_setting(part)]
+
+    @property
+    def scope(self) -> list[str]:
+        """The wanted parts that the tags select."""
+        return [part for part in self.wanted_parts if {"all", part} & set(self.tags) and part not in self.skip_tags]
+
+    @property
+    def not_drilled(self) -> dict[str, list[str]]:
+        """The missing variables of each part that is left out and not configured."""
+        missing = {part: self.list_missing(part) for part in _DEFAULT_PARTS if part not in self.scope}
+        return {part: names for part, names in missing.items() if names}
 
     @property
     def affects_production(self) -> bool:
-        """Whether the drill needs a window and a confirmation. The Vault part changes only the DR cluster."""
-        return self.mode == "drill" and any(part != "vault" for part in self.scope)
+        """Whether the drill stops something, and so needs a window and a confirmation."""
+        return self.mode == "drill" and any(part not in _STOP_NOTHING for part in self.scope)
+
+    def list_missing(self, part: str) -> list[str]:
+        """Return the full names of the variables that a part still needs."""
+        missing = [name for name in self._list_required(part) if not getattr(self, name)]
+        return [name if name.startswith("vault_recovery_") else f"dr_drill_{name}" for name in missing]
+
+    def _list_required(self, part: str) -> list[str]:
+        if part == "vault" and self.has_dr_cluster:
+            return _REQUIRED_BY_DR_CLUSTER + _REQUIRED[part]
+        return _REQUIRED[part]
+
+    def _has_own_setting(self, part: str) -> bool:
+        """A variable that several parts share starts only the alerting part."""
+        if part == "alerting":
+            return bool(self.alertmanagers or self.receiver)
+        own = {name for name in self._list_required(part) if name.startswith(part)}
+        if self.host_detection_receiver == self.receiver:
+            own.discard("host_detection_receiver")
+        return any(getattr(self, name) for name in own)
 
     @property
     def alertmanager_login(self) -> Json:
@@ -133,7 +181,7 @@ class Settings:
 
 
 def check(settings: Settings, now: datetime) -> Json:
-    """Return the ``scope`` and the ``window`` for the record, and the ``failover_hosts`` if that part is selected.
+    """Return the values for the record, and the ``failover_hosts`` and ``sandbox_hosts`` if those plays must run.
 
     Raises DrillError with every problem of the settings.
     """
@@ -142,15 +190,24 @@ def check(settings: Settings, now: datetime) -> Json:
         raise DrillError(f"{' '.join(problems)} The drill was not started.")
     window = f"{settings.window['begin']} to {settings.window['end']}" if settings.affects_production else ""
     hosts = {"failover_hosts": ["localhost", *settings.production_hosts]} if "failover" in settings.scope else {}
-    return {"scope": settings.scope, "window": window, **hosts}
+    if "vault" in settings.scope and not settings.has_dr_cluster:
+        hosts["sandbox_hosts"] = ["all", "localhost"]
+    return {
+        "scope": settings.scope,
+        "not_drilled": settings.not_drilled,
+        "operator": settings.operator_name,
+        "window": window,
+        **hosts,
+    }
 
 
 def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
     scope = settings.scope
     if settings.mode not in ("rehearsal", "drill"):
         yield f"dr_drill_mode is {settings.mode}. Set it to rehearsal or drill."
-    if not settings.operator.strip():
-        yield "Set dr_drill_operator to the name of the operator."
+    if settings.parts and not settings.wanted_parts:
+        yield "No part is configured. Run dr-drill.yml in a recovery kit, or set vault_store (docs/guides/drills.md)."
+        return
     if not scope or set(scope) - set(PARTS):
         yield (
             f"No part is selected, or a selected part does not exist: {scope}. The drill parts are {', '.join(PARTS)}. "
@@ -166,8 +223,13 @@ def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
             "The vault_api_addr of a DR node, or the url of dr_drill_logs_primary, contains a password. "
             "Use the options for credentials instead."
         )
-    if "vault" in scope:
+    if "vault" in scope and settings.has_dr_cluster:
         yield from _check_dr_cluster(settings)
+    elif "vault" in scope and settings.vault_recovery_snapshot not in ("", "latest"):
+        yield (
+            "Without hosts in the group vault_dr, the drill restores only the newest snapshot of a store. Set "
+            "vault_recovery_snapshot to latest, or set dr_drill_vault_hosts."
+        )
     for part in scope:
         yield from _check_part(settings, part)
 
@@ -175,8 +237,9 @@ def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
 def _check_approval(settings: Settings, now: datetime) -> Iterator[str]:
     if not settings.environment or settings.confirm != settings.environment:
         moves = ", and moves the production Vault to site B and back" if "failover" in settings.scope else ""
+        stopping = [part for part in settings.scope if part not in _STOP_NOTHING]
         yield (
-            f"This drill stops services in '{settings.environment}' ({', '.join(settings.scope)}){moves}. Set "
+            f"This drill stops services in '{settings.environment}' ({', '.join(stopping)}){moves}. Set "
             "dr_drill_environment, and set dr_drill_confirm to the same name. To run only the checks, without stopping "
             "a service, use dr_drill_mode=rehearsal."
         )
@@ -214,9 +277,7 @@ def _check_dr_cluster(settings: Settings) -> Iterator[str]:
 
 
 def _check_part(settings: Settings, part: str) -> Iterator[str]:
-    missing = [name for name in _REQUIRED[part] if not getattr(settings, name)]
-    if missing:
-        names = [name if name.startswith("vault_recovery_") else f"dr_drill_{name}" for name in missing]
+    if names := settings.list_missing(part):
         yield (
             f"The {part} part needs {', '.join(names)}. Set these variables (docs/guides/drills.md), or skip the part "
             f"with --skip-tags {part}."

@@ -14,7 +14,7 @@ from ..base.command_output import hide_in_output
 from ..base.errors import DrillError
 from . import failover_steps, log_steps, results, vault_steps
 from .fault_options import read_ca
-from .part import merge_fault, skip_reason
+from .part import describe_real_alerts, merge_fault, skip_reason
 from .procedure import Code, Step
 from .running_part import RunningPart, require_success
 from .settings import PARTS, Json
@@ -29,7 +29,8 @@ def observe(part: RunningPart) -> None:
     """Note what a killed drill has left. Skip the part if the window has ended or a real alert is firing."""
     settings = part.settings
     part.progress.has_leftovers = vault_steps.state_file(part).exists()
-    if not settings.affects_production:
+    pages = settings.mode == "drill" and part.name == "alerting"
+    if not settings.affects_production and not pages:
         return
     earlier = PARTS[: PARTS.index(part.name)]
     has_injected = not part.progress.dry_run and any(settings.fault(name) for name in settings.scope if name in earlier)
@@ -40,7 +41,10 @@ def observe(part: RunningPart) -> None:
         absent=True,
         wait=settings.alert_resolve_wait if has_injected else 0,
     )
-    reason = skip_reason(settings.window["end"], firing, datetime.fromtimestamp(part.clock(), timezone.utc))
+    if settings.affects_production:
+        reason = skip_reason(settings.window["end"], firing, datetime.fromtimestamp(part.clock(), timezone.utc))
+    else:
+        reason = describe_real_alerts(firing)
     part.progress.skipped = bool(reason)
     part.record({"skip_reason": reason})
 
@@ -186,7 +190,7 @@ def _test_alert(part: RunningPart) -> Json:
 
 
 def _send_alert(part: RunningPart, _step: Step, _outcome: Json) -> None:
-    summary = f"This is a drill by {part.settings.operator}. Acknowledge the alert. No other action is needed."
+    summary = f"This is a drill by {part.settings.operator_name}. Acknowledge the alert. No other action is needed."
     part.progress.alert_sent_at = part.call(
         "alertmanager_alert",
         **_test_alert(part),
@@ -284,6 +288,7 @@ def _await_prometheus_alert(part: RunningPart, _step: Step, _outcome: Json) -> N
 _STEPS: dict[Code, Callable[[RunningPart, Step, Json], Optional[Json]]] = {
     **vault_steps.STEPS,
     **failover_steps.STEPS,
+    Code.PROVE: isolated_node.record_proof,
     **log_steps.STEPS,
     Code.CHECK_RECEIVER: _check_receiver,
     Code.CHECK_FAULT: _record_fault,

@@ -38,17 +38,27 @@ from .servers import SavedServers
 
 
 class EntryPoint(NamedTuple):
-    """A playbook of the collection, with its purpose, example arguments and runbook for the kit's page."""
+    """A playbook of the collection, with its purpose, example arguments and runbook for the kit's page.
+
+    A playbook that `has_kit_defaults` gets a variable that tells it that it runs through the kit's file.
+    """
 
     playbook: str
     purpose: str
     arguments: str = ""
     runbook: str = ""
+    has_kit_defaults: bool = False
 
     @property
     def file(self) -> str:
         """The name of the file in the kit."""
         return f"{self.playbook.replace('_', '-')}.yml"
+
+    @property
+    def text(self) -> str:
+        """The content of that file."""
+        text = f"---\n- name: {self.purpose}\n  ansible.builtin.import_playbook: custodes.security_dr.{self.playbook}\n"
+        return f"{text}  vars:\n    __kit_entry_point: true\n" if self.has_kit_defaults else text
 
 
 ENTRY_POINTS = (
@@ -57,6 +67,8 @@ ENTRY_POINTS = (
     EntryPoint("recover_vault_secrets", "A secret was deleted", "-e vault_secrets_paths=secret/app/db"),
     EntryPoint("review_lost_window", "After a recovery, list what it has lost", "", "lost-window.md"),
     EntryPoint("prove_vault", "Prove this kit and the key shares, without touching the cluster"),
+    EntryPoint("dr_drill", "Run the quarterly drill", has_kit_defaults=True),
+    EntryPoint("verify_drill_records", "Verify the drill records", has_kit_defaults=True),
     EntryPoint("list_vault_snapshots", "List the snapshots, which also tests the password and the store"),
     EntryPoint("assess_vault", "Check the backups, and see which disasters the cluster survives"),
     EntryPoint("protect_vault", "Update the backups and this kit, with an administrator's token"),
@@ -272,11 +284,7 @@ class Content:
             DEFAULTS: _format_file(comment, self._list_defaults()),
             INVENTORY: "\n".join([*inventory, ""]),
             "ansible.cfg": ANSIBLE_CFG + self._format_common_login(),
-            **{
-                entry.file: f"---\n- name: {entry.purpose}\n"
-                f"  ansible.builtin.import_playbook: custodes.security_dr.{entry.playbook}\n"
-                for entry in self.entry_points
-            },
+            **{entry.file: entry.text for entry in self.entry_points},
         }
 
     def _format_common_login(self) -> str:

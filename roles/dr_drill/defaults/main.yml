@@ -1,8 +1,10 @@
 ---
-# Drill parts to run. --tags and --skip-tags reduce this list further. The optional part failover moves production to the second site and back.
+# Drill parts to run. Unless you set this list, only the configured parts run.
+# --tags and --skip-tags reduce this list further. The optional part failover moves production to the second site and back.
 dr_drill_parts: [vault, logs, certificates, alerting, host_detection, monitoring]
 # The mode "rehearsal" stops nothing and only checks that a drill is possible. The mode "drill" stops services and measures the recovery.
-dr_drill_mode: rehearsal
+# The default is rehearsal, except for dr-drill.yml of a recovery kit.
+dr_drill_mode: "{{ __dr_drill_default_mode }}"
 dr_drill_operator: ""
 dr_drill_reason: ""
 dr_drill_approver: ""

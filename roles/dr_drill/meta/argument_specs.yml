@@ -13,18 +13,19 @@ argument_specs:
     options: &options
       dr_drill_parts:
         description: >-
-          Parts to run. C(--tags) and C(--skip-tags) narrow this list. The optional part V(failover) moves the production Vault to the
+          Parts to run. Unless you set this list, only the configured parts run.
+          C(--tags) and C(--skip-tags) narrow this list. The optional part V(failover) moves the production Vault to the
           second site and back.
         type: list
         elements: str
         default: ["vault", "logs", "certificates", "alerting", "host_detection", "monitoring"]
       dr_drill_mode:
-        description: V(rehearsal) only checks that a drill is possible. V(drill) stops services and measures the recovery.
+        description: V(rehearsal) only checks that a drill is possible. V(drill) measures the recovery, and is the default of a kit's C(dr-drill.yml).
         type: str
         choices: [rehearsal, drill]
         default: "rehearsal"
       dr_drill_operator:
-        description: Operator's name for the record. Required.
+        description: Operator's name for the record. Defaults to the user on the controller.
         type: str
         default: ""
       dr_drill_reason:
@@ -47,8 +48,8 @@ argument_specs:
         default: ""
       dr_drill_confirm:
         description: >-
-          Name of the environment, which confirms the drill and its failover. Required if O(dr_drill_mode=drill), unless V(vault) is the
-          only part.
+          Name of the environment, which confirms the drill and its failover. Required if O(dr_drill_mode=drill), unless V(vault) and
+          V(alerting) are the only parts.
         type: str
         default: ""
       dr_drill_window:
@@ -106,7 +107,7 @@ argument_specs:
         no_log: true
         default: {}
       dr_drill_signature:
-        description: Options of M(custodes.security_dr.drill_signature), such as C(method) and C(key). If empty, the records are not signed.
+        description: Options of M(custodes.security_dr.drill_signature), such as C(method) and C(key). If empty, only a recovery kit signs, with its own key.
         type: dict
         default: {}
       dr_drill_reports:
@@ -158,7 +159,7 @@ argument_specs:
       dr_drill_vault_unreachable:
         description:
           - Production endpoints that the DR cluster must not reach, each with C(host) and C(port).
-          - Required for the vault part. If Vault manages no database or other system, list a production node of Vault.
+          - Required with a DR cluster. If Vault manages no database or other system, list a production node of Vault.
         type: list
         elements: dict
         default: []

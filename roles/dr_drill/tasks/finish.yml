@@ -13,7 +13,7 @@
   custodes.security_dr.drill_signature:
   module_defaults:
     group/custodes.security_dr.vault: {namespace: "", ca_cert: "{{ __dr_drill_vault_ca_cert | default(omit, true) }}"}
-    custodes.security_dr.drill_signature: "{{ dr_drill_signature | combine(item) }}"
+    custodes.security_dr.drill_signature: "{{ __dr_drill_signature | combine(item) }}"
   loop:
     - path: "{{ __dr_drill_record.record_file }}"
       sha256: "{{ __dr_drill_record.record.sha256 | default('') }}"
@@ -24,7 +24,7 @@
   register: __dr_drill_signed
   # If signing fails, continue: an unsigned record is still valid. A later task reports the error.
   failed_when: false
-  when: dr_drill_signature | length > 0 and not ansible_check_mode and item.sha256 | length > 0
+  when: __dr_drill_signature | length > 0 and not ansible_check_mode and item.sha256 | length > 0
 
 - name: Write the report that covers all drills
   custodes.security_dr.drill_report:
@@ -46,7 +46,11 @@
   custodes.security_dr.drill_step:
     settings: "{{ __dr_drill_settings }}"
     phase: conclude
-    outcome: {record: "{{ __dr_drill_record }}", signatures: "{{ __dr_drill_signed }}", report: "{{ __dr_drill_report_result }}"}
+    outcome:
+      record: "{{ __dr_drill_record }}"
+      signatures: "{{ __dr_drill_signed }}"
+      report: "{{ __dr_drill_report_result }}"
+      summaries: "{{ __dr_drill_summaries | default({}) }}"
   register: __dr_drill_conclusion
 
 - name: Show the verdict of each drill part

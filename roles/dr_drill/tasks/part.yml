@@ -53,6 +53,11 @@
       run_once: true # noqa: run-once[task]
       register: __dr_drill_part_finish
 
+    - name: Keep the verdict for the end of the drill
+      ansible.builtin.set_fact:
+        __dr_drill_summaries: "{{ __dr_drill_summaries | default({}) | combine({dr_drill_part: __dr_drill_part_finish.summary}) }}"
+      run_once: true # noqa: run-once[task]
+
     - name: Show the verdict of this drill part
       ansible.builtin.debug:
         msg: "{{ __dr_drill_part_finish.summary }}"

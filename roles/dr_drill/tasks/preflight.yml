@@ -17,7 +17,8 @@
     drill:
       mode: "{{ dr_drill_mode }}"
       scope: "{{ __dr_drill_scope }}"
-      operator: "{{ dr_drill_operator }}"
+      not_drilled: "{{ __dr_drill_checked.not_drilled }}"
+      operator: "{{ __dr_drill_checked.operator }}"
       approver: "{{ dr_drill_approver }}"
       participants: "{{ dr_drill_participants }}"
       reason: "{{ dr_drill_reason }}"

@@ -1,6 +1,8 @@
 ---
 __dr_drill_directory: "{{ dr_drill_records | custodes.security_dr.controller_path | normpath }}"
 __dr_drill_scope: "{{ __dr_drill_checked.scope }}"
+__dr_drill_default_mode: "{{ 'drill' if __kit_entry_point is defined else 'rehearsal' }}"
+__dr_drill_signature: "{{ dr_drill_signature or __dr_drill_checked.signature }}"
 __dr_drill_abort_reason: "{{ __dr_drill_part_finish.abort_reason | default('') }}"
 __dr_drill_marker: "drill-{{ __dr_drill_start_result.drill.id }}"
 __dr_drill_ambient_ca_cert: "{{ lookup('custodes.security_dr._vault_default', 'ca_cert') }}"
@@ -17,6 +19,7 @@ __dr_drill_settings: >-
     'confirm': dr_drill_confirm,
     'window': dr_drill_window | to_json | from_json,
     'records': __dr_drill_directory,
+    'has_signature': dr_drill_signature | length > 0,
     'heartbeats': dr_drill_heartbeats,
     'rollback_after': dr_drill_rollback_after | custodes.security_dr.duration('dr_drill_rollback_after', whole=true),
     'fault_wait': dr_drill_fault_wait | custodes.security_dr.duration('dr_drill_fault_wait', whole=true),

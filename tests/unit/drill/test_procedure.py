@@ -181,10 +181,11 @@ def test_lost_miner_alert_quotes_the_summary_of_the_scan():
     ],
 )
 def test_conclusion(verdict, tags, tasks, ping, named):
-    findings = [{"status": "open", "part": part, "text": text} for part, text in (("logs", "Too slow."), ("x", "Old."))]
+    findings = [{"status": "open", "part": part, "text": text} for part, text in (("x", "Old."), ("logs", "Old."))]
     parts = [{"name": "logs", "title": "Logs", "verdict": verdict}]
     record = {"mode": "drill", "verdict": verdict, "parts": parts, "findings": findings, "abort_reason": None}
     outcome = {"record": {"record": record, "record_file": "r.json"}, "signatures": {}, "report": {}, **tasks}
+    record["sha256"], outcome["summaries"] = "hash", {"logs": "logs: failed Too slow."}
     result = conclude(settings(tags=tags, heartbeats={"drill": {}}), outcome, check_mode=False)
     assert (result["ping"], result["passed"], bool(result["failure"])) == (ping, verdict == "passed", bool(named))
     assert named in result["failure"]

@@ -44,7 +44,7 @@ def test_valid_settings(changes, scope, has_window):
     ("changes", "named"),
     [
         ({"mode": "real"}, "dr_drill_mode"),
-        ({"operator": " ", "confirm": "production"}, "dr_drill_operator.*dr_drill_confirm"),
+        ({"confirm": "production"}, "dr_drill_confirm"),
         ({"environment": "", "confirm": ""}, "dr_drill_environment"),
         (
             {"tags": ["failover"], "has_second_site": True, "confirm": ""},

@@ -28,7 +28,7 @@ from .upgrade import BREAKS, Comparison
 
 FORMAT = 1
 Record = dict[str, Any]
-"""See docs/guides/proof.md."""
+"""See docs/guides/proof.md. The key ``source`` is for the drill, and is not in the proof's files."""
 
 
 def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool = True) -> Record:
@@ -39,6 +39,7 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
         find_program(request.new_program)
     stores = [open_store(options) for options in request.recovery.stores]
     recording = stores if stores_result else []
+    started_at = time.time()
     with workspace(request.node.directory) as directory:
         try:
             snapshot = download(stores, LATEST, directory, request.recovery.snapshot_candidates, request.recovery.seal)
@@ -69,6 +70,19 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
         "checks": [{"id": name, "title": TITLES[name], **check._asdict()} for name, check in checks.items()],
         "upgrade": upgrade.to_dict() if upgrade else None,
         "notes": [*snapshot.warnings, *filter(None, [snapshot.tampering]), *notes],
+        "source": _describe_source(snapshot, started_at),
+    }
+
+
+def _describe_source(snapshot: FetchResult, started_at: float) -> Record:
+    return {
+        "name": snapshot.title,
+        "taken_at": snapshot.to_dict()["taken_at"],
+        "sha256": snapshot.to_dict()["sha256"],
+        "age_seconds": round(max(0, started_at - snapshot.moment.timestamp()), 3),
+        "seconds": round(time.time() - started_at, 3),
+        "needs_key_shares": Subject(snapshot).is_shamir,
+        "rejected": snapshot.rejected,
     }
 
 
