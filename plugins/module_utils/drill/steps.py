@@ -12,7 +12,7 @@ from typing import Optional
 
 from ..base.command_output import hide_in_output
 from ..base.errors import DrillError
-from . import failover_steps, log_steps, results, vault_steps
+from . import failover_steps, isolated_node, log_steps, results, vault_steps
 from .fault_options import read_ca
 from .part import describe_real_alerts, merge_fault, skip_reason
 from .procedure import Code, Step
