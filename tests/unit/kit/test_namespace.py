@@ -146,10 +146,12 @@ def test_newer_format_is_not_replaced(kit):
         protect(kit)
 
 
-@pytest.mark.parametrize("consent", [{"takeover": False}, {"typed": {"install": "yes"}}])
+@pytest.mark.parametrize("consent", [{"takeover": False, "pods": {"context": "new"}}, {"typed": {"install": "yes"}}])
 def test_installs_in_the_current_context_if_that_of_the_kit_is_lost(kit, cluster, consent):
     del cluster.objects["statefulset/vault"]
     cluster.output["get-contexts"] = "new"
+    with pytest.raises(CustodesError, match="is not confirmed"):
+        recover(kit, takeover=True)
     recover(kit, **consent)
     [(command, values, template)] = cluster.installs
     assert (values, template) == (VALUES, b"A")

@@ -142,7 +142,8 @@ def check_consent(context: Context) -> None:
     if not questions.may_install(context):
         raise RecoveryError(
             f"The installation in {_locate(_get_kubectl(context))} is not confirmed. Answer yes, or deploy the server "
-            "yourself. Without a terminal, set vault_recovery_takeover to true, or to false for a rehearsal."
+            "yourself. Without a terminal, set vault_recovery_takeover to true, or to false for a rehearsal. "
+            "If that is not the kit's context, also name it in vault_recovery_kubernetes."
         )
 
 

@@ -51,7 +51,11 @@ def list_for_release(context: Context) -> list[Question]:
 def may_install(context: Context) -> bool:
     """Return whether the operator has agreed to the installation, or has set the purpose of the run instead."""
     answer = context.settings.typed.get(_INSTALL)
-    return context.takes_over is not None if answer is None else answer == "yes"
+    if answer is not None:
+        return answer == "yes"
+    # The current context may be any cluster, and the values can have secrets.
+    is_context_chosen = not context.journal.get(NamespaceRun).lost_context
+    return is_context_chosen and context.takes_over is not None
 
 
 def list_for_purpose(context: Context) -> list[Question]:
