@@ -26,7 +26,7 @@ def dr_address(address):
     ("changes", "scope", "has_window"),
     [
         ({}, settings().parts, True),
-        ({"tags": ["logs", "alerting"], "skip_tags": ["logs"], "logs_hosts": []}, ["alerting"], True),
+        ({"tags": ["logs", "alerting"], "skip_tags": ["logs"], "logs_hosts": [], **UNAPPROVED}, ["alerting"], False),
         ({"mode": "rehearsal", **UNAPPROVED}, settings().parts, False),
         ({"tags": ["vault"], "alertmanagers": [], **UNAPPROVED}, ["vault"], False),
         ({"tags": ["failover", "logs"], "has_second_site": True}, ["logs", "failover"], True),

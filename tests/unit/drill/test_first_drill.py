@@ -1,0 +1,116 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test a drill without settings: the parts that join, the isolated node, the kit's key and the last message."""
+
+from __future__ import annotations
+
+from datetime import datetime, timezone
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.user import user_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.isolated_node import record_proof
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kit_key import provide_key
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import check
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
+from unit.drill.samples import NOW, running, settings
+
+UNSET = (
+    *("operator", "environment", "confirm", "alertmanagers", "receiver", "vault_hosts", "vault_unreachable"),
+    *("logs_hosts", "logs_secondary", "certificates_endpoints", "certificates_ca_cert", "certificates_renew"),
+    *("logs_fault", "certificates_fault", "host_detection_fault", "monitoring_fault"),
+    *("host_detection_host", "host_detection_receiver"),
+)
+RECEIVERS = {"receiver": {"type": "webhook"}, "host_detection_receiver": {"type": "webhook"}}
+
+
+def check_in_kit(**changes):
+    given = {**dict.fromkeys(UNSET, ""), "window": {}, "logs_primary": {}, **changes}
+    return check(settings(**given), datetime.fromtimestamp(NOW, timezone.utc))
+
+
+@pytest.mark.parametrize(
+    ("changes", "scope"),
+    [
+        ({}, ["vault"]),
+        ({"alertmanagers": ["https://am"]}, ["vault", "alerting"]),
+        ({"alertmanagers": ["https://am"], **RECEIVERS}, ["vault", "alerting"]),
+        ({"alertmanagers": ["https://am"], "vault_recovery_snapshot": ""}, ["alerting"]),
+    ],
+)
+def test_configured_parts_join(changes, scope):
+    checked = check_in_kit(**changes)
+    assert (checked["scope"], checked["operator"], checked["window"]) == (scope, user_name(), "")
+    assert checked["not_drilled"].keys() == set(settings().parts) - set(scope)
+
+
+@pytest.mark.parametrize(
+    ("changes", "named"),
+    [
+        ({"logs_hosts": ["app"]}, "dr_drill_logs_fault"),
+        ({"tags": ["logs"]}, "dr_drill_logs_fault"),
+        ({"parts": ["vault", "logs"]}, "dr_drill_logs_fault"),
+        ({"hostvars": {"localhost": {"dr_drill_parts": settings().parts}}}, "dr_drill_logs_fault"),
+        (RECEIVERS, "dr_drill_alertmanagers"),
+        ({"vault_unreachable": [{"host": "db"}]}, "dr_drill_vault_hosts"),
+        ({"vault_hosts": ["dr-1"]}, "dr_drill_vault_unreachable"),
+        ({"vault_recovery_snapshot": "old.snap"}, "only the newest"),
+        ({"vault_recovery_snapshot": ""}, "vault_store"),
+    ],
+)
+def test_a_named_or_half_configured_part_is_refused(changes, named):
+    with pytest.raises(DrillError, match=named):
+        check_in_kit(**changes)
+
+
+def judge(*, dry_run=False, **results):
+    results = {"key_shares": "proven", "restore": "proven", "login": "proven", **results}
+    checks = [{"id": name, "title": name, "result": result, "detail": "Why."} for name, result in results.items()]
+    source = {"name": "a", "taken_at": "", "sha256": "", "rejected": [], "seconds": 9, "age_seconds": 60}
+    source["needs_key_shares"] = "escrow" not in results
+    part = running("vault", progress={"dry_run": dry_run})
+    record_proof(part, None, {"proof": {"checks": checks, "notes": []}, "source": source})
+    return part.result
+
+
+def test_a_missing_escrow_is_a_finding_of_a_measured_restore():
+    result = judge(key_shares="not tested", escrow="failed")
+    assert (result["measured"], result["measurements"]["rpo_seconds"]) == (9, 60)
+    assert result["findings"] == ["escrow: failed. Why."]
+
+
+@pytest.mark.parametrize("dry_run", [False, True])
+@pytest.mark.parametrize(
+    "results", [{"login": "failed"}, {"restore": "not tested"}, {"restore": "failed", "escrow": "proven"}]
+)
+def test_the_part_fails_unless_the_data_is_back(results, dry_run):
+    with pytest.raises(DrillError, match=next(iter(results))):
+        judge(dry_run=dry_run, **results)
+
+
+def test_only_a_rehearsal_passes_without_unseal_keys():
+    results = {"key_shares": "not tested", "restore": "not tested"}
+    assert "not restored" in judge(dry_run=True, **results)["deviations"][0]
+    with pytest.raises(DrillError, match="vault_key_shares"):
+        judge(**results)
+
+
+def test_signatures_stay_valid_when_the_key_is_copied_or_lost(tmp_path):
+    key, signers = tmp_path / "dr-drill-key/id_ed25519", tmp_path / "dr-drill-key/allowed_signers"
+    signatures = []
+    for change in (lambda: None, lambda: key.chmod(0o644), key.unlink):
+        change()
+        signatures.append(SshSigner(provide_key(tmp_path)["key"]).sign("hash"))
+    assert signatures[0] == signatures[1] != signatures[2]
+    assert all(SshSigner("dr-drill", str(signers)).verify("hash", one) for one in signatures)
+
+
+def test_an_abort_names_only_its_own_cause():
+    record = {"mode": "drill", "verdict": "failed", "sha256": "hash", "abort_reason": "the window ended"}
+    record["parts"] = [{"name": "logs", "title": "Logs", "verdict": "skipped"}]
+    record["findings"] = [{"status": "open", "part": "logs", "text": "Repaired."}]
+    outcome = {"record": {"record": record, "record_file": "r"}, "signatures": {}, "report": {}, "summaries": {}}
+    failure = conclude(settings(), outcome, check_mode=False)["failure"]
+    assert failure == "The drill was aborted and has not passed. Reason: the window ended. The record is r."
