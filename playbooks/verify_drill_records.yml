@@ -58,6 +58,10 @@
       register: __dr_drill_signatures
       when: __dr_drill_signer | length > 0
 
+    - name: Show the status of each quarter
+      ansible.builtin.debug:
+        msg: "{{ __dr_drill_verified.coverage }}"
+
     - name: Show the result and the checks that were not possible
       ansible.builtin.debug:
         msg: "{{ [__dr_drill_result] + __dr_drill_checked | select | list + ['Not checked:'] | product(__dr_drill_not_checked) | map('join', ' ') | list }}"

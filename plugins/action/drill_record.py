@@ -13,7 +13,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, earlier
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.coverage import group_by_quarter
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, render_metrics
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import earlier_drill
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
@@ -76,7 +78,7 @@ class ActionModule(Action):
         directory, state = Path(options["directory"]).absolute(), options["state"]
         drill = Drill(directory, check_mode=self._task.check_mode)
         if state == "verified":
-            return _verify(directory, options["known_sha256"])
+            return _verify(directory, options["known_sha256"], now)
         if state in ("phase_begun", "phase_ended"):
             return earlier_drill.record_phase(drill, options, now)
         if state in ("started", "begun"):
@@ -93,11 +95,23 @@ class ActionModule(Action):
         return result
 
 
-def _verify(directory: Path, known_sha256: str | None) -> dict[str, Any]:
+def _verify(directory: Path, known_sha256: str | None, now: datetime) -> dict[str, Any]:
     records = chain.read_records(directory)
     problems = chain.find_problems(records, known_sha256)
     newest = records[-1][1].get("sha256") if records else None
     if problems:
         raise DrillError(f"The records in {directory} were tampered with: {' '.join(problems)}")
     not_checked = chain.list_unchecked(records, known_sha256)
-    return {"changed": False, "records": len(records), "newest_sha256": newest, "not_checked": not_checked}
+    try:
+        quarters = group_by_quarter([earlier.upgrade_record(record) for _name, record in records], now.isoformat())
+        coverage = [escape_line(f"{quarter.title}: {quarter.describe()}") for quarter in quarters]
+    except (LookupError, TypeError, ValueError, AttributeError):
+        # The signatures of a forged record must still be checked.
+        coverage = ["The coverage of the quarters is not known, because a record has invalid fields."]
+    return {
+        "changed": False,
+        "records": len(records),
+        "newest_sha256": newest,
+        "not_checked": not_checked,
+        "coverage": coverage,
+    }

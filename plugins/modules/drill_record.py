@@ -255,6 +255,12 @@ not_checked:
   type: list
   elements: str
   sample: []
+coverage:
+  description: Status of each quarter since the first drill.
+  returned: when O(state=verified)
+  type: list
+  elements: str
+  sample: ["2026 Q4: Incomplete. Not drilled: Logs."]
 newest_sha256:
   description: Hash of the newest record. Store this hash elsewhere, and pass it as O(known_sha256) later.
   returned: when O(state=verified)

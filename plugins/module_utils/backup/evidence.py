@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Read and write the trials of a store, which `proven` judges.
 
-The record is one object, so that no retention deletes a failure or the numbers of secrets. The results beside the
-snapshots, and the last proof of a kit of version 1.1, are evidence too.
+The record is one object, so that no retention deletes a failure or the numbers of secrets and tests. The results beside
+the snapshots, and the last proof of a kit of version 1.1, are evidence too.
 """
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ from .catalog import MAX_COMPARED, Copy, isolate_store, list_store
 from .fetch import FetchResult
 from .proven import KEY_MARKS, PROOF, RESTORE, RESTORE_TEST, Trial, make_trial
 from .restore_tests import PASSED, read_restore_test
+from .tallies import Tally, count_trial
 
 FORMAT = 1
 REPEATED = 2
@@ -46,6 +47,7 @@ _TRIAL = {
     "secrets": {str: int},
     "overdue_at": int,
 }
+_TALLY = {"quarter": str, "snapshot": _SNAPSHOT, "passed": int, "failed": int}
 _LAST_PROOF = {"proven_at": str, "snapshot": str, "keys": {str: str}, "checks": {str: str}}
 
 
@@ -118,7 +120,19 @@ def read_if_present(store: Store, name: str) -> Manifest | None:
 
 def read_record(store: Store) -> list[Trial]:
     """Return the trials of the record, oldest first. Raises FileError."""
-    trials = sanitize(read_if_present(store, EVIDENCE), {"trials": [_TRIAL]})["trials"]
+    return _parse_trials(store, _read_fields(store)["trials"])
+
+
+def read_tallies(store: Store) -> list[Tally]:
+    """Return the numbers of restore tests. Raises FileError."""
+    return cast("list[Tally]", _read_fields(store)["tallies"])
+
+
+def _read_fields(store: Store) -> Any:
+    return sanitize(read_if_present(store, EVIDENCE), {"trials": [_TRIAL], "tallies": [_TALLY]})
+
+
+def _parse_trials(store: Store, trials: Sequence[dict[str, Any]]) -> list[Trial]:
     try:
         return [cast("Trial", {**trial, "ended_at": to_unix_time(trial["ended_at"])}) for trial in trials]
     except (ValueError, OverflowError):
@@ -127,8 +141,11 @@ def read_record(store: Store) -> list[Trial]:
 
 def add_trial(store: Store, trial: Trial) -> None:
     """Add a trial to the record, or replace a damaged record. Raises FileError."""
+    tallies: list[Tally] = []
     try:
-        earlier = read_record(store)
+        fields = _read_fields(store)
+        tallies = fields["tallies"]
+        earlier = _parse_trials(store, fields["trials"])
     except NewerFormatError:
         raise
     except ManifestError:
@@ -137,7 +154,7 @@ def add_trial(store: Store, trial: Trial) -> None:
     for one in reversed(earlier):
         # The record keeps its order, even if the clock of another host is ahead.
         limit = one["ended_at"] = min(one["ended_at"], limit - 0.001)
-    write_record(store, _drop_superseded([*earlier, trial]))
+    write_record(store, _drop_superseded([*earlier, trial]), count_trial(tallies, trial))
 
 
 def _drop_superseded(trials: Sequence[Trial]) -> list[Trial]:
@@ -151,10 +168,11 @@ def _drop_superseded(trials: Sequence[Trial]) -> list[Trial]:
     return kept[:_MAX_TRIALS][::-1]
 
 
-def write_record(store: Store, trials: Sequence[Trial]) -> None:
+def write_record(store: Store, trials: Sequence[Trial], tallies: Sequence[Tally] = ()) -> None:
     """Replace the record. Raises FileError."""
+    record = {"format": FORMAT, "trials": [*map(_format, trials)], "tallies": sanitize([*tallies], [_TALLY])}
     with isolate_store(store):
-        store.write_manifest(EVIDENCE, {"format": FORMAT, "trials": [*map(_format, trials)]})
+        store.write_manifest(EVIDENCE, cast("Manifest", record))
 
 
 def _format(trial: Trial) -> Any:

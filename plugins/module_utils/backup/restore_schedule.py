@@ -18,7 +18,7 @@ from ..base.times import format_utc, parse_time
 from ..net.deadline import run_within
 from ..snapshot.manifest import Manifest
 from ..stores.base import EVIDENCE, MANIFEST_SUFFIX, Store
-from .evidence import REPEATED, read_record, write_record
+from .evidence import REPEATED, read_record, read_tallies, write_record
 from .proven import RESTORE_TEST, Trial, judge, list_own
 
 ROUND_SECONDS = 12 * 3600
@@ -43,7 +43,7 @@ def end_schedule(store: Store) -> None:
     """Record that no further test is expected. Raises FileError."""
     trials = read_record(store)
     if any(trial["overdue_at"] for trial in trials):
-        write_record(store, [{**trial, "overdue_at": 0} for trial in trials])
+        write_record(store, [{**trial, "overdue_at": 0} for trial in trials], read_tallies(store))
 
 
 def check_schedule(stores: Sequence[Store], newest: Manifest, now: float) -> str:

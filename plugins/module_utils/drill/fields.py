@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import Any, TypedDict
 
+from ..backup.tallies import Counts
+
 RESTORED_ON, ISOLATED_NODE = "restored_on", "isolated_node"
 """A measurement of the Vault part, and its value if the drill has no DR cluster."""
 DELIVERY, DELIVERED, ACCEPTED = "delivery", "delivered", "accepted"
@@ -50,6 +52,22 @@ class Finding(TypedDict):
     closed: dict[str, str] | None
 
 
+class Backups(TypedDict):
+    """The state of the snapshot stores at the start of a drill.
+
+    Attributes:
+        log_seconds_at_risk: the time whose writes the archived Raft log lacks. None without an archive.
+        log_doubt: the reason why that time is not certain, or empty.
+        restore_tests: the numbers by quarter.
+    """
+
+    rpo_objective_seconds: float
+    log_seconds_at_risk: float | None
+    log_doubt: str
+    restore_tests: dict[str, Counts]
+    problems: list[str]
+
+
 class DrillRecord(TypedDict, total=False):
     """A record after `earlier.upgrade`, or the journal, which lacks the fields from ``finished_at`` on."""
 
@@ -66,6 +84,7 @@ class DrillRecord(TypedDict, total=False):
     scope: list[str]
     not_drilled: dict[str, list[str]]
     versions: dict[str, str]
+    backups: Backups
     parts: list[Part]
     findings: list[Finding]
     pending_result: dict[str, Any]

@@ -26,7 +26,9 @@ from ..base.service_paths import make_work_directory
 from ..base.times import format_exact_time, to_unix_time
 from ..base.untrusted import MAX_BYTES
 from . import chain, earlier
-from .fields import DrillRecord, Finding, Objective, Part
+from .coverage import PART_LABELS, find_last_quarter
+from .data_loss import MISSED, judge_loss
+from .fields import Backups, DrillRecord, Finding, Objective, Part
 from .versions import SCHEMA_VERSION, check_version
 
 JOURNAL = "open.json"
@@ -122,6 +124,10 @@ class Drill:
         self._save_journal(drill)
         return {"changed": True, "drill": drill, "killed_record": killed_record, "killed_record_sha256": killed_sha256}
 
+    def add_backups(self, backups: Backups) -> None:
+        """Add the state of the snapshot stores to the journal. Raises FileError, DrillError."""
+        self._save_journal({**self._current_drill(), "backups": backups})
+
     def start_part(self, name: str, title: str, objective: Objective, now: datetime) -> Json:
         """Add a drill part to the journal, so that it is recorded even if the drill is killed.
 
@@ -191,7 +197,7 @@ class Drill:
         if result.get("skip_reason"):
             part["deviations"].append(f"Skipped: {result['skip_reason']}")
         owner, days = result.get("owner") or drill["operator"], result.get("due_days") or DEFAULT_DUE_DAYS
-        for text in [failure, *(result.get("findings") or [])]:
+        for text in [failure, _describe_missed_rpo(drill) if name == "vault" else "", *(result.get("findings") or [])]:
             if text:
                 _add_finding(drill, name, text, owner, (now + timedelta(days=days)).date().isoformat())
         self._save_journal(drill)
@@ -289,6 +295,13 @@ def _get_failure_reason(part: Part, result: Mapping[str, Any], mode: str) -> Opt
     return None
 
 
+def _describe_missed_rpo(drill: DrillRecord) -> str:
+    loss = judge_loss(drill)
+    if loss and loss.verdict == MISSED:
+        return f"Objective missed: loss of data (vault_rpo), at most {loss.objective:g} s."
+    return ""
+
+
 def _add_finding(drill: DrillRecord, part: str, text: str, owner: str, due: str) -> None:
     existing = next(
         (
@@ -375,6 +388,7 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
                 last_passed[part["name"]] = max(last_passed[part["name"]], finished_at)
     last_passed.update({old: last_passed[new] for old, new in DRILL_PARTS.items() if new in last_passed})
     findings = [finding for finding in (drills[-1][1]["findings"] if drills else []) if finding["status"] == "open"]
+    not_drilled = find_last_quarter([record for _time, record in drills]).not_drilled if drills else [*PART_LABELS]
     return textfile.render_gauges(
         "custodes_drill_",
         [
@@ -389,5 +403,10 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
                 [({}, max((finished_at for finished_at, _record in drills), default=0))],
             ),
             ("open_findings", "Number of open findings of the last drill.", [({}, len(findings))]),
+            (
+                "parts_not_drilled",
+                "Number of parts that the quarter of the last drill lacks.",
+                [({}, len(not_drilled))],
+            ),
         ],
     )

@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Optional
 
+from ..backup.tallies import merge_counts, name_quarter
 from ..base import charts
 from ..base.charts import Bar, duration
 from ..base.errors import DrillError
@@ -19,18 +20,10 @@ from ..base.page import Page, svg_markup
 from ..base.text import escape_markdown, markdown_row
 from ..base.times import to_unix_time
 from . import earlier
-from .fields import DrillRecord, Finding, Part
+from .coverage import ALL_LABELS, PART_LABELS, Quarter, find_last_quarter, get_label, group_by_quarter, name_limit
+from .data_loss import judge_loss
+from .fields import ACCEPTED, DELIVERY, DrillRecord, Finding, Part
 
-PART_LABELS = {
-    "vault": "Vault",
-    "logs": "Logs",
-    "certificates": "Certificates",
-    "alerting": "Alerting",
-    "host_detection": "Host detection",
-    "monitoring": "Monitoring",
-}
-OPTIONAL_LABELS = {"failover": "Failover"}
-"""The parts that the report counts only if a drill has selected them."""
 TREND_TITLES = {
     "rto_seconds": "Recovery time of Vault (RTO)",
     "rpo_seconds": "Age of the Vault snapshot (RPO)",
@@ -73,6 +66,11 @@ def render_html(stored: StoredRecords, problems: Sequence[str], today: str) -> s
         coverage=list_quarters(drills, today),
         findings=list_findings(records),
         drill=drill,
+        facts=_list_facts(drill, records) if drill else [],
+        loss=judge_loss(drill) if drill else None,
+        not_drilled=_list_not_drilled(drills) if drill else [],
+        quarter=find_last_quarter(drills) if drill else None,
+        statuses=list_statuses(records, today),
         drills=drills,
         newest=records[-1][1] if records else None,
         newest_name=records[-1][0] if records else None,
@@ -93,7 +91,7 @@ def timeline(record: DrillRecord) -> str:
     bars = []
     for part in record["parts"]:
         begin, end = to_unix_time(part["started_at"]) - started, to_unix_time(str(part["finished_at"])) - started
-        label = _get_part_label(part["name"])
+        label = get_label(part["name"])
         tooltip = f"{label}: {duration(end - begin)}, {part['verdict']}"
         bars.append(Bar(label, begin, end, part["verdict"], tooltip, _get_fault_span(part, started)))
     total_seconds = to_unix_time(record["finished_at"]) - started
@@ -115,7 +113,12 @@ def render_markdown(stored: StoredRecords, problems: Sequence[str], today: str) 
     lines = ["# Disaster recovery drills", ""]
     lines += [f"**The records were tampered with.** {escape_markdown(problem)}" for problem in problems]
     if drills:
-        lines += _render_newest_drill(drills[-1], today)
+        quarter = find_last_quarter(drills)
+        lines += [escape_markdown(f"{quarter.title}: {quarter.describe()}"), ""]
+        lines += [f"- {name}: {escape_markdown(text)}" for name, text in _list_facts(drills[-1], records)]
+        lines += ["", *_render_newest_drill(drills[-1], today)]
+        lines += _render_table(f"Not drilled in {quarter.name}", _list_not_drilled(drills))
+        lines += _render_table("Status by quarter", list_statuses(records, today))
         lines += _render_table(f"Coverage by quarter, as of {today}", list_quarters(drills, today))
         lines += _render_table("All findings", list_findings(records))
     lines += [
@@ -125,7 +128,13 @@ def render_markdown(stored: StoredRecords, problems: Sequence[str], today: str) 
         "| --- | --- | --- | --- | --- | --- |",
     ]
     for _name, entry in reversed(records):
-        cells = (entry["mode"], entry["outcome"], entry["verdict"], _format_unpassed_parts(entry), _format_scope(entry))
+        cells = (
+            entry["mode"],
+            _format_outcome(entry),
+            entry["verdict"],
+            _format_unpassed_parts(entry),
+            _format_scope(entry),
+        )
         lines.append(markdown_row(_format_start_time(entry), *cells))
     if records:
         lines += ["", f"Newest hash: {escape_markdown(records[-1][1].get('sha256'))}", "", NOT_CHECKED]
@@ -137,36 +146,78 @@ def list_quarters(drills: Sequence[DrillRecord], today: str) -> list[list[str]]:
 
     The rows reach from the first drill to `today`, so a quarter without a drill is visible.
     """
-    results: dict[tuple[str, int, str], list[str]] = {}
-    for drill in drills:
-        for part in drill["parts"]:
-            key = (drill.get("environment", ""), _get_quarter(drill["started_at"]), part["name"])
-            results.setdefault(key, []).append(_format_result(part, drill))
-    quarters = [_get_quarter(date) for date in (today, *(drill["started_at"] for drill in drills))]
     labels = _list_labels([name for drill in drills for name in drill["scope"]])
     rows = [["Quarter", *labels.values()]]
-    # A drill in staging proves nothing about production.
-    for environment in sorted({drill.get("environment", "") for drill in drills}):
-        for quarter in range(max(quarters), min(quarters) - 1, -1):
-            missing = ["not yet run" if quarter == quarters[0] else "NOT RUN"]
-            cells = [", then ".join(results.get((environment, quarter, name), missing)) for name in labels]
-            rows.append([f"{quarter // 4} Q{quarter % 4 + 1} {environment}".strip(), *cells])
+    for quarter in group_by_quarter(drills, today):
+        results: dict[str, list[str]] = {}
+        for drill in quarter.drills:
+            for part in drill["parts"]:
+                results.setdefault(part["name"], []).append(_format_result(part, drill))
+        missing = ["not yet run" if quarter.name == name_quarter(today) else "NOT RUN"]
+        rows.append([quarter.title, *(", then ".join(results.get(name, missing)) for name in labels)])
+    return rows
+
+
+def list_statuses(records: Records, today: str) -> list[list[str]]:
+    """Return a header row, and the status and the restore tests of each quarter, newest first."""
+    quarters = group_by_quarter([record for _name, record in records], today)
+    rows = [[quarter.title, quarter.describe(), _format_restore_tests(quarter, records)] for quarter in quarters]
+    return [["Quarter", "Status", "Nightly restore tests"], *rows]
+
+
+def _format_restore_tests(quarter: Quarter, records: Records) -> str:
+    """A later drill or rehearsal adds the tests that ran after the quarter's own drill."""
+    own = [one for _name, one in records if "backups" in one and one.get("environment", "") == quarter.environment]
+    counted = [one for one in own if quarter.name in one["backups"]["restore_tests"]]
+    if not counted:
+        has_looked = any("backups" in one and not one["backups"]["problems"] for one in quarter.drills)
+        return "none recorded" if has_looked else "not counted"
+    counts = merge_counts([one["backups"]["restore_tests"][quarter.name] for one in counted])
+    return f"{counts['passed']} passed, {counts['failed']} failed, as of {counted[-1]['started_at'][:10]}"
+
+
+def _list_facts(drill: DrillRecord, records: Records) -> list[tuple[str, str]]:
+    quarter = find_last_quarter([drill])
+    problems = drill["backups"]["problems"] if "backups" in drill else []
+    return [
+        ("Approver", drill.get("approver") or "not recorded"),
+        ("Participants", ", ".join(drill.get("participants", ())) or "not recorded"),
+        (f"Nightly restore tests, {quarter.name}", _format_restore_tests(quarter, records)),
+        *(("Snapshot store", problem) for problem in problems),
+    ]
+
+
+def _list_not_drilled(drills: Sequence[DrillRecord]) -> list[list[str]]:
+    quarter = find_last_quarter(drills)
+    needs = {name: variables for drill in quarter.drills for name, variables in drill.get("not_drilled", {}).items()}
+    rows = [["Part", "Needs"]]
+    for name in quarter.not_drilled:
+        need = ", ".join(needs.get(name, ())) or f"{name} in dr_drill_parts, and in --tags if that is used"
+        rows.append([get_label(name), "a drill that is not aborted" if name in drills[-1]["scope"] else need])
     return rows
 
 
 def _list_labels(selected: Sequence[str]) -> dict[str, str]:
-    return {**PART_LABELS, **{name: label for name, label in OPTIONAL_LABELS.items() if name in selected}}
+    return {name: label for name, label in ALL_LABELS.items() if name in PART_LABELS or name in selected}
+
+
+def _format_outcome(record: DrillRecord) -> str:
+    """Readers would take the record's word for a statement about the coverage."""
+    return "finished" if record["outcome"] == "completed" else record["outcome"]
+
+
+def _format_verdict(part: Part) -> str:
+    delivery = part["measurements"].get(DELIVERY)
+    if part["verdict"] != "passed" or not delivery:
+        return part["verdict"]
+    return ACCEPTED if delivery == ACCEPTED else f"passed, {delivery}"
 
 
 def _format_result(part: Part, drill: DrillRecord) -> str:
     unit, maximum = part["objective"]["unit"], part["objective"]["maximum"]
-    verdict = "passed" if part["verdict"] == "passed" else part["verdict"].upper()
+    verdict = _format_verdict(part) if part["verdict"] == "passed" else part["verdict"].upper()
     note = ", drill aborted" if drill["outcome"] == "aborted" else ""
     return f"{verdict} ({_format_value(part['measured'], unit)} of {_format_value(maximum, unit)}{note})"
-
-
-def _get_quarter(date: str) -> int:
-    return int(date[:4]) * 4 + (int(date[5:7]) - 1) // 3
 
 
 def list_findings(records: Records) -> list[list[str]]:
@@ -176,7 +227,7 @@ def list_findings(records: Records) -> list[list[str]]:
     for finding in latest.values():
         closed = finding.get("closed")
         status = f"closed {closed['at'][:10]} by {closed['by']}: {closed['text']}" if closed else finding["status"]
-        description = f"{_get_part_label(finding['part'])}: {finding['text']}"
+        description = f"{get_label(finding['part'])}: {finding['text']}"
         rows.append([finding["id"], description, finding["owner"], finding["due"], status])
     return rows
 
@@ -193,7 +244,7 @@ def _format_scope(record: DrillRecord) -> str:
 
 def _render_newest_drill(drill: DrillRecord, today: str) -> list[str]:
     heading = escape_markdown(f"{_format_start_time(drill)} by {drill['operator']}")
-    result = escape_markdown(f"{drill['outcome']}, {drill['verdict']}")
+    result = escape_markdown(f"{_format_outcome(drill)}, {drill['verdict']}")
     lines = [
         f"{heading}: **{result}**. {escape_markdown(drill['abort_reason'] or '')}".strip(),
         "",
@@ -203,11 +254,14 @@ def _render_newest_drill(drill: DrillRecord, today: str) -> list[str]:
     for part in drill["parts"]:
         unit = part["objective"]["unit"]
         measured, maximum = _format_value(part["measured"], unit), _format_value(part["objective"]["maximum"], unit)
-        lines.append(markdown_row(part["title"], measured, maximum, part["verdict"]))
+        lines.append(markdown_row(part["title"], measured, maximum, _format_verdict(part)))
         for name in ("failover", "failback"):
             if verdict := part["measurements"].get(f"{name}_verdict"):
                 seconds = _format_value(part["measurements"].get(f"{name}_seconds"), unit)
                 lines.append(markdown_row(f"- {name}", seconds, maximum, verdict))
+    if loss := judge_loss(drill):
+        values = (_format_value(loss.seconds, "s"), duration(loss.objective), loss.verdict)
+        lines.append(markdown_row(f"Loss of data (RPO). {loss.basis}", *values))
     lines += ["", "## Open findings", ""]
     for finding in _get_open_findings(drill):
         due = f"due {finding['due']}{', OVERDUE' if finding['due'] < today else ''}"
@@ -223,7 +277,7 @@ def _draw_trends(drills: Sequence[DrillRecord]) -> list[tuple[str, str]]:
             (drill["started_at"][:10], part) for drill in drills for part in drill["parts"] if part["name"] == "vault"
         ]
         points = [(day, part["measurements"].get(name), part["verdict"] == "passed") for day, part in parts]
-        # A drill has no objective for the age of the snapshot.
+        # The RPO is no limit for the age, because an idle cluster loses nothing.
         objective = parts[-1][1]["objective"]["maximum"] if parts and name == "rto_seconds" else None
         if any(value is not None for _day, value, _passed in points):
             trends.append((title, charts.trend(points, objective, title)))
@@ -232,10 +286,6 @@ def _draw_trends(drills: Sequence[DrillRecord]) -> list[tuple[str, str]]:
 
 def _get_open_findings(drill: Optional[DrillRecord]) -> list[Finding]:
     return [finding for finding in drill["findings"] if finding["status"] == "open"] if drill else []
-
-
-def _get_part_label(name: str) -> str:
-    return _list_labels([name]).get(name, name)
 
 
 def _format_start_time(record: DrillRecord) -> str:
@@ -271,8 +321,11 @@ PAGE = Page(
     Path(__file__).with_name("report.html.j2"),
     duration=duration,
     evidence=_list_evidence,
+    limit=name_limit,
+    outcome=_format_outcome,
+    verdict=_format_verdict,
     not_passed=_format_unpassed_parts,
-    part=_get_part_label,
+    part=get_label,
     scope=_format_scope,
     value=_format_value,
     start_time=_format_start_time,

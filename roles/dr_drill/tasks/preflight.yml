@@ -34,6 +34,17 @@
     msg: "The previous drill was killed. Its record is {{ __dr_drill_start_result.killed_record }}, with the outcome aborted."
   when: __dr_drill_start_result.killed_record is not none
 
+- name: Record the restore tests and the state of the log archive
+  custodes.security_dr._drill_backups:
+    settings: "{{ __dr_drill_settings }}"
+    variables:
+      vault_store: "{{ vault_store | default([], true) }}"
+      store: "{{ vault_recovery_store | default({}) }}"
+      other_stores: "{{ vault_recovery_other_stores | default([]) }}"
+      age_identity: "{{ vault_recovery_age_identity | default('') }}"
+      rpo: "{{ vault_rpo | default(vault_recovery_rpo | default(''), true) }}"
+  when: "'vault' in __dr_drill_scope"
+
 - name: Call the webhook for the start of the drill
   ansible.builtin.include_tasks: hook.yml
   vars:

@@ -68,7 +68,7 @@ def test_sample_records_match_the_schema() -> None:
 def test_newest_drill_comes_first() -> None:
     page = collapse_whitespace(Page(render_html(RECORDS, [], TODAY)).text)
     assert "2026-11-27 20:00 UTC by alice, Q4 2026" in page
-    assert "PASSED Completed: 6 of 6 parts met their objective." in page
+    assert "PASSED Finished: 6 of 6 parts met their objective." in page
     assert page.index("Scorecard") < page.index("Timeline") < page.index("All drills")
     assert f"SHA-256 {RECORDS[-1][1]['sha256']}" in page
     assert page.count("UTC") == 1 + 4
@@ -177,7 +177,7 @@ def test_durations(value: float | None, text: str) -> None:
 def test_markdown_has_the_scorecard() -> None:
     text = render_markdown(RECORDS, [], TODAY)
     assert "| Alerts reach the receiver |" in text
-    assert "| 2026-11-27 20:00 UTC | drill | completed | passed | none |" in text
+    assert "| 2026-11-27 20:00 UTC | drill | finished | passed | none |" in text
 
 
 @pytest.mark.parametrize("forged", [{"method": "ssh", "value": "x"}, "yes"])

@@ -15,7 +15,7 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, first_runs, snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.evidence import add_trial
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.evidence import add_trial, read_tallies
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import judge_newest, read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import PROOF, RESTORE, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.restore_schedule import (
@@ -156,7 +156,9 @@ def test_a_stopped_test_is_reported_unless_it_was_removed(hosts):
         return bool(check_schedule([hosts.store], hosts.manifest, time.time() + days * DAY))
 
     assert (is_reported(7), is_reported(9)) == (False, True)
+    tallies = read_tallies(hosts.store)
     restore_test.retire(hosts.settings())
+    assert read_tallies(hosts.store) == tallies != []
     assert not is_reported(9)
     assert judge_newest(read_history(hosts.store), 0).proof
 
