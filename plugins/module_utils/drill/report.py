@@ -21,7 +21,7 @@ from ..base.text import escape_markdown, markdown_row
 from ..base.times import to_unix_time
 from . import earlier
 from .coverage import ALL_LABELS, PART_LABELS, Quarter, find_last_quarter, get_label, group_by_quarter, name_limit
-from .data_loss import judge_loss
+from .data_loss import MISSED, judge_loss
 from .fields import ACCEPTED, DELIVERY, DrillRecord, Finding, Part
 
 TREND_TITLES = {
@@ -273,15 +273,22 @@ def _render_newest_drill(drill: DrillRecord, today: str) -> list[str]:
 def _draw_trends(drills: Sequence[DrillRecord]) -> list[tuple[str, str]]:
     trends = []
     for name, title in TREND_TITLES.items():
-        parts = [
-            (drill["started_at"][:10], part) for drill in drills for part in drill["parts"] if part["name"] == "vault"
+        parts = [(drill, part) for drill in drills for part in drill["parts"] if part["name"] == "vault"]
+        points = [
+            (drill["started_at"][:10], part["measurements"].get(name), _is_good(name, drill, part))
+            for drill, part in parts
         ]
-        points = [(day, part["measurements"].get(name), part["verdict"] == "passed") for day, part in parts]
         # The RPO is no limit for the age, because an idle cluster loses nothing.
         objective = parts[-1][1]["objective"]["maximum"] if parts and name == "rto_seconds" else None
         if any(value is not None for _day, value, _passed in points):
             trends.append((title, charts.trend(points, objective, title)))
     return trends
+
+
+def _is_good(measurement: str, drill: DrillRecord, part: Part) -> bool:
+    if measurement == "rpo_seconds" and (loss := judge_loss(drill)):
+        return loss.verdict != MISSED
+    return part["verdict"] == "passed"
 
 
 def _get_open_findings(drill: Optional[DrillRecord]) -> list[Finding]:
