@@ -61,7 +61,7 @@
   hosts: localhost
   strategy: ansible.builtin.linear
   gather_facts: false
-  # Tags select the drill parts (see __dr_drill_scope). All other tasks must run regardless of the tags.
+  # Tags select the drill parts (see drill/settings.py). All other tasks must run regardless of the tags.
   tags: always
   # If a host is unreachable, only the current drill part fails. The playbook must still roll back the fault and write the record.
   ignore_unreachable: true
@@ -71,37 +71,37 @@
         name: custodes.security_dr.dr_drill
         tasks_from: part
       vars: {dr_drill_part: vault}
-      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: vault
 
     - name: Part 2 - Logs - stop the primary backend, and find a line from every host in the secondary backend
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: logs}
-      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: logs
 
     - name: Part 3 - Certificates - stop the CA, start it again, and renew a certificate
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: certificates}
-      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: certificates
 
     - name: Part 4 - Alerting - send DR_DRILL_TEST, and wait until it reaches the receiver
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: alerting}
-      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: alerting
 
     - name: Part 5 - Host detection - disconnect a host from its log store, and simulate an intruder
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: host_detection}
-      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: host_detection
 
     - name: Part 6 - Monitoring - stop the primary Prometheus server, and wait for the alert from the secondary server
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: monitoring}
-      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
+      when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: [monitoring, watchers]
 
 # The failover works on the hosts of both sites simultaneously. Without that part, this play has no hosts.
