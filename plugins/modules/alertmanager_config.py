@@ -80,8 +80,9 @@ options:
   config:
     description:
       - Your own configuration in the syntax of C(alertmanager.yml), with any receiver type that amtool supports.
-      - Your C(route) gets alerts in addition to the module's routes. O(critical) and O(default) can name your
-        receivers. The module narrows your C(inhibit_rules), see C(docs/reference/alert-routing.md).
+      - Your C(route) keeps your alerts to itself if it has a top-level C(receiver), and the module's routes then get
+        only the collection's alerts. Otherwise, both get every alert. O(critical) and O(default) can name your
+        receivers. For C(inhibit_rules), see C(docs/reference/alert-routing.md).
       - 'The value C({secret: NAME}) refers to an entry in O(secrets). An option that ends in C(_file) gets the path of
         the secret file, and any other option gets the secret itself. The module refuses a secret in an option that
         the diff shows.'

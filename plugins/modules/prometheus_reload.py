@@ -173,6 +173,19 @@ def reload_with_systemd(module: SecurityDrModule) -> None:
         raise AlertingError(f"systemctl reload {service} failed: {(err or out).strip()}. Prometheus was not reloaded.")
 
 
+def check_service(module: SecurityDrModule) -> None:
+    """Raise AlertingError if systemd could not reload the service."""
+    service = module.params["service"]
+    output = "systemctl is not installed"
+    if module.get_bin_path("systemctl"):
+        _status, output = module.run_program(["systemctl", "show", "--property=CanReload,ActiveState", service])
+    if not {"CanReload=yes", "ActiveState=active"} <= set(output.split()):
+        raise AlertingError(
+            f"Cannot reload the service {service}: {' '.join(output.split())}. Nothing was changed. Set "
+            "monitoring_rules_service to a running unit with ExecReload, or monitoring_rules_reload to http."
+        )
+
+
 def reload_if_needed(module: SecurityDrModule) -> dict[str, object]:
     """Return the result of the module. Raises AlertingError."""
     options = module.params
@@ -189,6 +202,8 @@ def reload_if_needed(module: SecurityDrModule) -> dict[str, object]:
     if options["method"] == "http" and not server.is_lifecycle_enabled():
         raise AlertingError(format_lifecycle_error(http.url))
     needed = options["force"] or attempt.is_needed()
+    if options["force"] and module.check_mode and options["method"] == "service":
+        check_service(module)
     if needed and not module.check_mode:
         trigger = server.reload if options["method"] == "http" else lambda: reload_with_systemd(module)
         attempt.trigger_and_wait(trigger, time.time, time.sleep, options["timeout"])

@@ -121,9 +121,11 @@ def _ensure_file(module: SecurityDrModule) -> dict[str, Any]:
     result = {"changed": before != after, "path": path}
     if before == after:
         return result
+    command = module.params["validate"]
+    # In check mode, an earlier task may not have installed the program.
+    if after and command and (not module.check_mode or module.get_bin_path(command[0])):
+        _validate(module, after.data)
     if not module.check_mode:
-        if after and module.params["validate"]:
-            _validate(module, after.data)
         service_paths.put(path, after)
     # The diff omits the content of a removed file, because another author may have written that file.
     if after and module._diff:  # noqa: SLF001 - AnsibleModule has no public attribute for diff mode

@@ -15,6 +15,10 @@ from typing import Any
 
 import pytest
 import requests
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import (
+    Route,
+    find_routes,
+)
 from integration.run_ansible import Ansible
 from lab.alertmanager import PACKAGE, Alertmanager, with_template
 from lab.debian import debian_program
@@ -168,17 +172,19 @@ def test_a_handwritten_configuration_keeps_working_and_hides_nothing(site: Site)
     assert [site.configure(**options, templates=templates)["changed"] for _time in range(2)] == [True, False]
     assert '"nofunc" not defined' in site.configure(**options, templates={"own.tmpl": "{{ nofunc }}"})["msg"]
     site.send({"alertname": "Source", "team": "chat"}, {"alertname": "Own", "team": "chat", "cluster": "a"})
-    site.send({"alertname": "Warning", "id": "warning"})
+    site.send({"alertname": "DrillOverdue", "id": "warning"})
     wait_for("the inhibition", lambda: site.inhibited() == {"warning"}, 30)
     site.send({"alertname": "DeadMansSwitch", "severity": "critical", "team": "chat"})
     routed = site.get("alerts?filter=alertname=DeadMansSwitch")[0]["receivers"]
-    assert {item["name"] for item in routed} == {"chat", "null"}
-    site.send({"alertname": "Watchdog", "id": "beat"}, {"alertname": "Fire", "severity": "critical", "id": "fire"})
-    assert site.inhibited() == {"warning"}
-    wait_for("the notifications", lambda: all(map(site.hooks.arrived, ("page", "beat", "theirs", "chat"))), 60)
+    assert {item["name"] for item in routed} == {"chat"}
+    site.send({"alertname": "Watchdog", "component": "prometheus", "id": "beat"})
+    site.send({"alertname": "VaultDown", "component": "vault", "severity": "critical", "id": "ours"})
+    site.send({"alertname": "Fire", "severity": "critical", "id": "fire"})
+    assert site.inhibited() == {"warning", "fire"}
+    wait_for("the notifications", lambda: all(map(site.hooks.arrived, ("page", "beat", "chat"))), 60)
     assert [site.names(path) for path in ("page", "theirs", "beat", "muted")] == [
-        {"Fire"},
-        {"Fire"},
+        {"VaultDown"},
+        set(),
         {"Watchdog"},
         set(),
     ]
@@ -312,3 +318,39 @@ def test_routes_and_inhibit_rules_match_both_names_of_an_alert(site: Site, name:
     routed = {alert["labels"]["id"]: {item["name"] for item in alert["receivers"]} for alert in site.get("alerts")}
     assert routed == {**{sent: set(matching) for sent in BLIND}, "Other": {"not"}}
     wait_for("the inhibition", lambda: site.inhibited() == set(BLIND), 30)
+
+
+def test_imported_alerts_page_as_before(site):
+    route = {"receiver": "pager", "group_by": ["alertname"]}
+    rule = {"source_match": {"severity": "critical"}, "target_match": {"severity": "warning"}, "equal": ["cluster"]}
+    site.configure(config={"route": route, "receivers": [site.hook("pager")], "inhibit_rules": [rule]})
+    site.send(*({"alertname": "HostDown", "severity": "critical", "instance": str(host)} for host in range(20)))
+    site.send({"alertname": "VaultSealed", "severity": "critical"})
+    site.send({"alertname": "VaultDown", "severity": "critical", "component": "vault", "cluster": "a"})
+    slow = {"alertname": "Slow", "severity": "warning"}
+    site.send({**slow, "id": "by theirs"}, {**slow, "id": "by ours", "cluster": "a"})
+    wait_for("the groups", lambda: sum(len(group["alerts"]) for group in site.get("alerts/groups")) >= 24, 30)
+    groups = sorted((group["labels"]["alertname"], group["receiver"]["name"]) for group in site.get("alerts/groups"))
+    assert groups == [("HostDown", "pager"), ("Slow", "pager"), ("VaultDown", "page"), ("VaultSealed", "pager")]
+    assert site.inhibited() == {"by theirs"}
+    assert find_routes(site.get("status")["config"]["original"], slow) == [Route("pager", ["webhook"], 30, 300)]
+
+
+def test_an_alert_is_accepted_only_if_the_service_takes_it(site):
+    site.hooks.answer("chat", body={"ok": True})
+    site.hooks.answer("dead", 500)
+    receivers = [{"name": "chat", "slack_configs": [{"api_url": f"{site.hooks.http}/chat"}]}, site.hook("dead")]
+    routes = [{"match": {"alertname": name}, "receiver": name} for name in ("chat", "dead")]
+    site.configure(config={"route": {"group_wait": "0s", "routes": routes}, "receivers": receivers})
+
+    def send(name, objective=1):
+        options = {"labels": {"alertname": name}, "annotations": {}, "objective": objective}
+        return site.ansible.one("_alert_acceptance", url=site.server.url, **options)
+
+    assert send("chat", 30)["receivers"] == ["chat"]
+    assert "webhook has failed or is not accepted" in send("dead")["msg"]
+    assert "no integration" in send("unrouted")["obstacle"]
+    matchers = [{"name": "alertname", "value": "ch.*", "isRegex": True}]
+    times = {"startsAt": "2020-01-01T00:00:00Z", "endsAt": "2099-01-01T00:00:00Z"}
+    site.post("silences", {"matchers": matchers, "createdBy": "a", "comment": "a", **times})
+    assert "silence" in send("chat")["obstacle"]

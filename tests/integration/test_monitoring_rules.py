@@ -97,17 +97,17 @@ def count_changes(result: Finished) -> int:
 
 @pytest.mark.extra
 def test_check_mode_writes_nothing(site: Site, tmp_path: Path) -> None:
-    assert (
-        count_changes(
-            site.converge(
-                "--check",
-                "--diff",
-                monitoring_rules_directory=str(tmp_path / "rules"),
-                monitoring_rules_components=["vault"],
-            )
-        )
-        > 0
+    before = site.files()
+    result = site.converge("--check", "--diff", monitoring_rules_components=["vault"])
+    assert count_changes(result) > 0
+    assert "no target of the job vault" in result.flat_output
+    assert "VaultNodeLost, VaultSealed" in result.flat_output
+    assert site.files() == before
+    result = site.converge(
+        "--check", monitoring_rules_directory=str(tmp_path / "rules"), monitoring_rules_components=[]
     )
+    assert result.rc != 0
+    assert "Add this pattern to rule_files" in result.flat_output
     assert not (tmp_path / "rules").exists()
 
 

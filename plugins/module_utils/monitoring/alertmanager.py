@@ -19,15 +19,19 @@ from ..base.errors import AlertingError
 from ..base.module_options import list_unknown
 from ..base.redaction import looks_like_token
 from ..base.secret_values import clean_secret
+from .alert_origin import COLLECTION_ALERTS
 from .alertmanager_own import (
     HEARTBEAT_ALERTS,
     INFO_INHIBITOR,
+    asks_for,
     build_test_routes,
     check_heartbeat_receivers,
     guard_inhibit_rule,
     guard_route,
+    is_imported,
     list_integrations,
     resolve_own_config,
+    split_inhibit_rule,
 )
 from .alertmanager_templates import OPSGENIE, PAGERDUTY, SLACK
 from .alerts import API, OPSGENIE_ENDS
@@ -192,29 +196,57 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
             "routes": [*build_test_routes(routes, receivers), *routes],
         },
         "receivers": [*receivers, {"name": NULL_RECEIVER}],
-        "inhibit_rules": [
-            # While a node is down, suppress the alerts that its failure causes. Alertmanager considers a label equal
-            # if both alerts lack it, so the rule requires a cluster.
-            {
-                "source_matchers": ['alertname="VaultDown"', 'cluster!=""'],
-                "target_matchers": ['alertname=~"VaultAutopilotUnhealthy|VaultNoFailureTolerance"'],
-                "equal": ["cluster", "namespace"],
-            },
-            *(match_both_names(guard_inhibit_rule(rule)) for rule in own.get("inhibit_rules", [])),
-        ],
+        "inhibit_rules": _build_inhibit_rules(own),
     }
 
 
+def _build_inhibit_rules(own: Mapping[str, Any]) -> list[dict[str, Any]]:
+    # While a node is down, suppress the alerts that its failure causes. Alertmanager considers a label equal
+    # if both alerts lack it, so the rule requires a cluster.
+    node_down = {
+        "source_matchers": ['alertname="VaultDown"', 'cluster!=""'],
+        "target_matchers": ['alertname=~"VaultAutopilotUnhealthy|VaultNoFailureTolerance"'],
+        "equal": ["cluster", "namespace"],
+    }
+    rules = own.get("inhibit_rules", [])
+    if not is_imported(own.get("route")):
+        return [node_down, *(match_both_names(guard_inhibit_rule(rule)) for rule in rules)]
+    node_down["target_matchers"].append('component="vault"')
+    return [node_down, *(part for rule in rules for part in split_inhibit_rule(match_both_names(rule)))]
+
+
 def _build_routes(options: Mapping[str, Any], own_route: Optional[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    muted = options.get("mute_time_intervals") or {}
     routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
+    if own_route and is_imported(own_route):
+        return routes + _divide_alerts(options, own_route)
     routes += [match_both_names(guard_route(own_route))] if own_route else []
     # Discard the alerts that are not meant for people. Otherwise, the routes below would send them on.
     discarded = "|".join((*HEARTBEAT_ALERTS, INFO_INHIBITOR))
     routes.append({"matchers": [f'alertname=~"{discarded}"'], "receiver": NULL_RECEIVER})
+    return routes + _build_severity_routes(options)
+
+
+def _divide_alerts(options: Mapping[str, Any], imported: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return routes that consume the collection's alerts, and then the imported tree for all other alerts."""
+    consumed = ['alertname!="Watchdog"']
+    if not options["default"]:
+        consumed.append('severity="critical"')
+    routes: list[dict[str, Any]] = [
+        {"matchers": [*matchers, *consumed], "routes": _build_severity_routes(options)}
+        for matchers in COLLECTION_ALERTS
+    ]
+    if not asks_for(imported, "Watchdog"):
+        routes.append({"matchers": ['alertname="Watchdog"', 'component="prometheus"'], "receiver": NULL_RECEIVER})
+    # The tree must inherit Alertmanager's default, not the interval of the new root.
+    interval = imported.get("group_interval") or "5m"
+    return [*routes, {**match_both_names(imported), "group_interval": interval}]
+
+
+def _build_severity_routes(options: Mapping[str, Any]) -> list[dict[str, Any]]:
+    muted = options.get("mute_time_intervals") or {}
     timing = _build_timing("critical", muted.get("critical"))
     timing["routes"] = [_build_replica_route(timing)]
-    routes += [_build_route(name, 'severity="critical"', timing) for name in options["critical"]]
+    routes = [_build_route(name, 'severity="critical"', timing) for name in options["critical"]]
     timing = _build_timing("warning", muted.get("default"))
     # Alerts without a cluster may come from different clusters, so they must not share a notification. A child route
     # does not inherit time intervals.

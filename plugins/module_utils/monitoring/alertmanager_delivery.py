@@ -23,7 +23,8 @@ from urllib.parse import quote
 from ..base.errors import AlertingError
 from ..base.untrusted import DataError, check_types, check_value_count, load_json
 from .alertmanager_own import HEARTBEAT_ALERTS, TEST_LABEL, TEST_SECONDS, encode_receiver
-from .alerts import Alertmanager, Receiver, Send, wait_for
+from .alertmanager_routing import Route, find_routes, is_silenced_by
+from .alerts import Alertmanager, Receiver, Send, filter_by_labels, wait_for
 
 ALERT_NAME = "DeliveryTest"
 ALERT_SECONDS = 900
@@ -49,6 +50,8 @@ DETAILS = {
 _MAX_PEERS = 20
 _STATUS = {"config": {"original": str}, "cluster": {"name": str, "status": str, "peers": [{"name": str}]}}
 _ALERTS = [{"receivers": [{"name": str}], "status": {"state": str}}]
+_SILENCES = [{"id": str, "status": {"state": str}, "matchers": [{"name": str, "value": str}]}]
+_GROUPS = [{"receiver": {"name": str}, "alerts": [{"labels": {str: str}}]}]
 _SAMPLE = re.compile(r"^alertmanager_(notification\w*)_total\{(.*)\} (\d{1,20}(?:\.\d+)?(?:e\+\d\d)?)$", re.MULTILINE)
 
 
@@ -81,6 +84,12 @@ def judge(kind: str, expected: int, before: Counts, after: Counts, timed_out: bo
     if is_clean and (kind != "email" or after.pending <= before.pending):
         return "accepted"
     return "failed" if accepted < expected else "inconclusive"
+
+
+def _has_accepted(expected: int, before: Counts, after: Counts) -> bool:
+    """Return whether enough notifications were accepted, and no new one has failed or is still being retried."""
+    is_settled = after.failed == before.failed and after.pending <= before.pending
+    return is_settled and after.accepted - before.accepted >= expected
 
 
 def count_integrations(config: str) -> list[Counter[str]]:
@@ -175,6 +184,64 @@ class DeliveryTest:
             while self._firing:
                 self._resolve_last()
 
+    def find_obstacle(self, labels: Mapping[str, str], wait: float) -> str:
+        """Return why no receiver would get an alert within `wait` seconds, or an empty string. Sends nothing."""
+        routes = find_routes(self._config, labels)
+        waits = [route.group_wait for route in routes if route.integrations]
+        if not waits:
+            return f"{self._url} routes the alert to {routes[0].receiver:.100}, which has no integration."
+        if min(waits) >= wait:
+            return f"{self._url} holds the alert for a group_wait of {min(waits):g} s, but the limit is {wait:g} s."
+        for silence in self._get("/api/v2/silences", _SILENCES):
+            if is_silenced_by(silence, labels):
+                return f"The silence {silence.get('id')!s:.100} on {self._url} suppresses the alert."
+        return ""
+
+    def follow(
+        self, labels: Mapping[str, str], annotations: Mapping[str, str], wait: float, dry_run: bool = False
+    ) -> list[str]:
+        """Send an alert through the real routes. Return its receivers when their services have all accepted it."""
+        routes = [route for route in find_routes(self._config, labels) if route.integrations]
+        routes = [route for route in routes if route.group_wait < wait]
+        names = sorted({route.receiver for route in routes})
+        expected = Counter(kind for route in routes for kind in route.integrations)
+        before = self._read_counts(names, expected)
+        if dry_run:
+            return names
+        start_time, now = self._clock(), time.time()
+        self._alertmanager.post(labels, annotations, now, now + wait + ALERT_SECONDS)
+        self._sleep(MARGIN_SECONDS)
+        # Until then, the counters can show only the notifications of other alerts.
+        delay = self._delay + self._find_group_delay(routes, labels)
+        self._sleep(min(delay, wait))
+        if not filter_by_labels(self._alertmanager.list_active_alerts(), labels):
+            raise AlertingError(f"{self._url} does not list the alert as active. Check its silences and inhibit rules.")
+        if delay > wait:
+            raise AlertingError(
+                f"{self._url} may hold the alert for {delay:g} s, but the limit is {wait:g} s. Check the group_by and "
+                "the group_interval of its route."
+            )
+        while True:
+            after = self._read_counts(names, expected)
+            waiting = [kind for kind in expected if not _has_accepted(expected[kind], before[kind], after[kind])]
+            if not waiting:
+                return names
+            if self._clock() >= start_time + wait:
+                raise AlertingError(
+                    f"{self._url} routed the alert to {', '.join(names)}, but after {wait:g} s a notification of the "
+                    f"type {', '.join(waiting)} has failed or is not accepted yet. See Alertmanager's log."
+                )
+            self._sleep(0.5)
+
+    def _find_group_delay(self, routes: Sequence[Route], labels: Mapping[str, str]) -> float:
+        """Return the seconds until every route notifies. An alert that joins a group waits for its next interval."""
+        joined = set()
+        for group in self._get("/api/v2/alerts/groups", _GROUPS):
+            members = [alert.get("labels") for alert in group.get("alerts") or []]
+            if labels in members and len(members) > 1:
+                joined.add((group.get("receiver") or {}).get("name"))
+        return max(route.group_interval if route.receiver in joined else route.group_wait for route in routes)
+
     def _test(self, item: dict[str, Any], api: Optional[Receiver], wait: float) -> None:
         marker, since = f"test{secrets.token_hex(8)}", time.time() - 1
         labels = {"alertname": ALERT_NAME, "severity": "critical", TEST_LABEL: encode_receiver(item["name"])}
@@ -199,7 +266,7 @@ class DeliveryTest:
     def _notify(self, item: Mapping[str, Any], labels: dict[str, str], since: float) -> dict[str, str]:
         """Send the test alert. Return the result for each integration type."""
         expected = {integration["type"]: integration["count"] for integration in item["integrations"]}
-        before = self._read_counts(item["name"], expected)
+        before = self._read_counts([item["name"]], expected)
         self._firing.append((labels, since))
         summary = f"Delivery test {labels['test_id']} for the receiver {item['name']}. No action is needed."
         self._alertmanager.post(labels, {"summary": summary, "description": summary}, since, since + ALERT_SECONDS)
@@ -213,7 +280,7 @@ class DeliveryTest:
                 return dict.fromkeys(expected, "suppressed")
             elapsed = self._clock() - start_time
             if elapsed >= MARGIN_SECONDS:
-                after, timed_out = self._read_counts(item["name"], expected), elapsed >= TEST_SECONDS + MARGIN_SECONDS
+                after, timed_out = self._read_counts([item["name"]], expected), elapsed >= TEST_SECONDS + MARGIN_SECONDS
                 for kind in expected.keys() - results.keys():
                     if result := judge(kind, expected[kind], before[kind], after[kind], timed_out):
                         results[kind] = result
@@ -227,7 +294,7 @@ class DeliveryTest:
         except AlertingError as error:
             raise AlertingError(f"{error} The {ALERT_NAME} alerts expire within {ALERT_SECONDS} s.") from error
 
-    def _read_counts(self, receiver: str, kinds: Mapping[str, int]) -> dict[str, Counts]:
+    def _read_counts(self, receivers: Sequence[str], kinds: Mapping[str, int]) -> dict[str, Counts]:
         status, text = self._send("GET", "/metrics")
         process = re.findall(r"(?m)^process_start_time_seconds (\S+)$", text)
         if status != 200 or not _SAMPLE.search(text):
@@ -239,12 +306,13 @@ class DeliveryTest:
             )
         self._process = process
         # Only the feature flag receiver-name-in-metrics adds this label.
-        own = 'receiver_name="' + receiver.replace("\\", "\\\\").replace('"', '\\"') + '"'
+        own = ['receiver_name="' + name.replace("\\", "\\\\").replace('"', '\\"') + '"' for name in receivers]
         counts = {}
         for kind in kinds:
             sums: Counter[str] = Counter()
             for name, labels, value in _SAMPLE.findall(text):
-                if f'integration="{kind}"' in labels and (own in labels or "receiver_name=" not in labels):
+                is_own = "receiver_name=" not in labels or any(label in labels for label in own)
+                if f'integration="{kind}"' in labels and is_own:
                     sums[name] += int(float(value))
             accepted = sums["notification_requests"] - sums["notification_requests_failed"]
             counts[kind] = Counts(sums["notifications"], accepted, sums["notifications_failed"])

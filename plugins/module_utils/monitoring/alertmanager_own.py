@@ -17,6 +17,7 @@ from typing import Any, Optional
 from urllib.parse import quote
 
 from ..base.errors import AlertingError
+from .alert_origin import COLLECTION_ALERTS, OTHER_ALERTS
 from .alertmanager_files import PUBLIC_OPTION, PUBLIC_SECTIONS
 
 # These patterns match the end of a path such as receivers.slack_configs.api_url.
@@ -190,14 +191,19 @@ def check_heartbeat_receivers(options: Mapping[str, Any], own_route: Mapping[str
         )
 
 
+def is_imported(route: Optional[Mapping[str, Any]]) -> bool:
+    """Return whether the operator's tree handles every alert, as the tree of a working alertmanager.yml does."""
+    return bool(route and route.get("receiver"))
+
+
+def asks_for(route: Mapping[str, Any], alert: str) -> bool:
+    """Return whether a route in the tree matches the alert by its name."""
+    return any(re.search(rf"alertname=~?[^,]*?\b{alert}\b", matchers) for _name, matchers in _walk(route))
+
+
 def guard_route(route: Mapping[str, Any]) -> dict[str, Any]:
     """Return the operator's tree as a branch that consumes no alert. It gets Watchdog and InfoInhibitor if it asks."""
-    used = [matchers for _name, matchers in _walk(route)]
-    unwanted = [
-        f'alertname!="{name}"'
-        for name in ("Watchdog", INFO_INHIBITOR)
-        if not any(re.search(rf"alertname=~?[^,]*?\b{name}\b", matchers) for matchers in used)
-    ]
+    unwanted = [f'alertname!="{name}"' for name in ("Watchdog", INFO_INHIBITOR) if not asks_for(route, name)]
     return {**_add_matchers(route, "matchers", unwanted), "continue": True}
 
 
@@ -218,8 +224,24 @@ def guard_inhibit_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
     return _add_matchers(_add_matchers(rule, "target_matchers", targets), "source_matchers", [f'{TEST_LABEL}=""'])
 
 
+def split_inhibit_rule(rule: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield rules that work as written among the operator's alerts, and are guarded for the collection's alerts."""
+    for targets in COLLECTION_ALERTS:
+        yield _add_matchers(guard_inhibit_rule(rule), "target_matchers", targets)
+    # An alert of the collection inhibits the operator's alerts only if the rule names it.
+    names_source = re.search(r"alertname=~?[(^]*\w", _describe_matchers(rule, "source_"))
+    for targets in OTHER_ALERTS:
+        narrowed = _add_matchers(rule, "target_matchers", targets)
+        if names_source:
+            yield narrowed
+        else:
+            yield from (_add_matchers(narrowed, "source_matchers", sources) for sources in OTHER_ALERTS)
+
+
 def describe_narrowed_rules(config: Mapping[str, Any]) -> Iterator[str]:
     """Yield a warning for each inhibit rule that inhibits fewer real alerts than the operator has written."""
+    if is_imported(config.get("route")):
+        return
     for number, rule in enumerate(config.get("inhibit_rules") or [], 1):
         if added := _list_restrictions(rule):
             advice = ' To inhibit critical alerts too, add severity=~"critical|warning".'

@@ -4,12 +4,14 @@
 """Send alerts to Alertmanager, list firing alerts, and check whether an alert arrived at its receiver.
 
 Sources: Alertmanager's API v2 (api/v2/openapi.yaml); PagerDuty's REST API, "List incidents"; Opsgenie's Alert API,
-"List alerts"; Jira Service Management's operations API, "List alerts".
+"List alerts"; Jira Service Management's operations API, "List alerts". For the details: "List alerts for an
+incident" and "Get alert".
 """
 
 from __future__ import annotations
 
 import json
+import re
 import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
@@ -40,6 +42,7 @@ OPSGENIE_ENDS = (
     "its URL for a heartbeat."
 )
 RECEIVERS = ("webhook", "pagerduty", "opsgenie", "jsm")
+_DETAILS = {"pagerduty": "/incidents/{}/alerts", "opsgenie": "/v2/alerts/{}", "jsm": "/v1/alerts/{}"}
 _ALERT = {"labels": {str: str}, "annotations": {str: str}, "startsAt": str}
 
 
@@ -119,6 +122,7 @@ class Receiver:
 
     def __init__(self, kind: str, send: Send, url: str) -> None:
         self.is_incomplete = False
+        self._searched: dict[tuple[str, str], bool] = {}
         self._kind = kind
         self._send = send
         self._url = url
@@ -143,11 +147,26 @@ class Receiver:
         if not isinstance(response, Mapping) or not isinstance(response.get(key), list):
             raise AlertingError(f"{self._url} did not return a list of {key}: {body.strip()[:200]!r}.")
         self.is_incomplete = len(response[key]) >= PAGE_SIZE
-        for alert in response[key]:
-            if isinstance(alert, dict) and marker in json.dumps(alert):
-                acknowledged = alert.get("status") == "acknowledged" or bool(alert.get("acknowledged"))
-                return {"id": sanitize(str(alert.get("id", "")), str), "acknowledged": acknowledged}
-        return None
+        listed = [alert for alert in response[key] if isinstance(alert, dict)]
+        found = next((alert for alert in listed if marker in json.dumps(alert)), None)
+        if not found:
+            # The list has only the titles, which the operator's template may build without any label.
+            found = next((alert for alert in listed[:PAGE_SIZE] if self._has_in_details(alert.get("id"), marker)), None)
+        if not found:
+            return None
+        acknowledged = found.get("status") == "acknowledged" or bool(found.get("acknowledged"))
+        return {"id": sanitize(str(found.get("id", "")), str), "acknowledged": acknowledged}
+
+    def _has_in_details(self, alert_id: object, marker: str) -> bool:
+        """Search the details of an alert, but only once, because the APIs limit the rate of requests."""
+        if not isinstance(alert_id, str) or not re.fullmatch(r"[\w-]{1,200}", alert_id, re.ASCII):
+            return False
+        if (alert_id, marker) not in self._searched:
+            status, body = self._send("GET", _DETAILS[self._kind].format(alert_id))
+            if status not in (200, 404):
+                raise AlertingError(f"{self._url} returned HTTP {status} for {alert_id}: {body.strip()[:200]!r}.")
+            self._searched[alert_id, marker] = status == 200 and marker in body
+        return self._searched[alert_id, marker]
 
     def _build_query_path(self, since: float) -> str:
         if self._kind == "webhook":

@@ -106,6 +106,7 @@ def describe_gaps(
     wait: float = WAIT_SECONDS,
     clock: Callable[[], float] = time.time,
     sleep: Callable[[float], None] = time.sleep,
+    new_jobs: Collection[str] = (),
 ) -> list[str]:
     """Return a warning for each gap. A failed request is a warning too, because the rules are installed.
 
@@ -113,6 +114,7 @@ def describe_gaps(
         components: the components whose rules are installed.
         job_names: the actual job names, keyed by the job names in the rules.
         wait: maximum seconds to wait for the first scrapes after a reload.
+        new_jobs: the jobs to skip, because a dry run has not added them.
     """
     warnings: list[str] = []
     try:
@@ -121,7 +123,8 @@ def describe_gaps(
         targets, pending = _wait_for_scrapes(server, config, wait, clock, sleep)
         for job in (job for job, source in JOBS.items() if source.component in components):
             is_required = any(component in components for component in JOBS[job].required_by)
-            warnings += _describe_job(server, job, get_names(job, job_names), is_required, targets, pending)
+            names = [name for name in get_names(job, job_names) if name not in new_jobs]
+            warnings += _describe_job(server, job, names, is_required, targets, pending)
         missing = [name for name in SERIES if name in components and not server.find_instances(SERIES[name][0])]
     except AlertingError as error:
         return [*warnings, f"Cannot check that Prometheus has the series that the rules read: {error}"]

@@ -33,7 +33,7 @@
 
 - name: Fail with the original error
   ansible.builtin.fail:
-    msg: "{{ __monitoring_rules_messages | select | join(' ') }} The previous files were restored."
+    msg: "{{ __monitoring_rules_messages | select | join(' ') }} {{ 'Nothing was changed.' if ansible_check_mode else 'The previous files were restored.' }}"
   vars:
     __monitoring_rules_results: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"
     __monitoring_rules_failed: "{{ __monitoring_rules_results | selectattr('failed', 'defined') | selectattr('failed') }}"

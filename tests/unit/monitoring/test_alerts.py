@@ -138,3 +138,18 @@ def test_a_timeout_returns_the_last_problem() -> None:
         raise AlertingError("no answer")
 
     assert alerts.wait_for(poll, 2, lambda _seconds: None, lambda: next(clock)) == (None, 2, "no answer")
+
+
+@pytest.mark.parametrize(
+    ("kind", "key", "details"),
+    [
+        ("pagerduty", "incidents", "/incidents/B/alerts"),
+        ("opsgenie", "data", "/v2/alerts/B"),
+        ("jsm", "values", "/v1/alerts/B"),
+    ],
+)
+def test_an_alert_whose_title_lacks_the_marker_is_found(kind, key, details):
+    def simulated(_method, path):
+        return 200, json.dumps({"details": MARKER} if path == details else {key: [{"id": "A"}, {"id": "B"}]})
+
+    assert Receiver(kind, simulated, URL).find_alert(MARKER, 0) == {"id": "B", "acknowledged": False}
