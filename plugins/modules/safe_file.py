@@ -61,7 +61,7 @@ options:
   validate:
     description:
       - Program and arguments that check new content before it is written. The module writes the content to a private
-        temporary file, and adds the path of that file as the last argument. The program does not run in check mode.
+        temporary file, and adds the path of that file as the last argument. Check mode skips a missing program.
     type: list
     elements: str
 """

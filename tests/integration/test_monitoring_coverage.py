@@ -9,11 +9,13 @@ import json
 from contextlib import ExitStack
 
 import pytest
+import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.coverage import (
     JOBS,
     SERIES,
     describe_gaps,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.preview import preview
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Prometheus as Client
 from lab.exporter import Exporter
@@ -130,3 +132,11 @@ def test_the_rules_read_the_checked_series():
     rules = "".join(path.read_text() for path in ROOT.glob("roles/*/files/*.rules.yml"))
     names = [job.series for job in JOBS.values()] + [n for text, _advice in SERIES.values() for n in text.split(" or ")]
     assert [name for name in names if name not in rules] == []
+
+
+def test_the_preview_counts_existing_series_and_new_jobs(estate):
+    groups = [yaml.safe_load(path.read_text())["groups"][0] for path in ROOT.glob("roles/*/files/*.rules.yml")]
+    options = {"groups": groups, "components": [], "job_names": {}, "install": True}
+    alerts = set(preview(estate, {**options, "written_jobs": ["prometheus", "node_exporter", "vault"]}, print))
+    assert alerts >= {"AlertmanagerDown", "LogPipelineDown", "VaultCanarySilent", "VaultSnapshotMetricsMissing"}
+    assert not alerts & {"Watchdog", "PrometheusDown", "PrometheusStorageFailing", "HostDetectionSilent", "VaultSealed"}

@@ -14,12 +14,14 @@ from ..base.command_output import hide_in_output
 from ..base.errors import DrillError
 from . import failover_steps, isolated_node, log_steps, results, vault_steps
 from .fault_options import read_ca
+from .fields import ACCEPTED, DELIVERED, DELIVERY
 from .part import describe_real_alerts, merge_fault, skip_reason
 from .procedure import Code, Step
 from .running_part import RunningPart, require_success
 from .settings import PARTS, Json
 
 _POLL_SECONDS = 2
+_WITHOUT_API = (None, "slack", "email", "msteams", "msteamsv2", "telegram", "discord", "mattermost", "webex")
 _CHECK_ROUTES = "Check Alertmanager's log and routes (docs/guides/monitoring.md)."
 # The lines of a scan's output that a failure quotes.
 _SCAN_SUMMARY = re.compile("^(?:Log store|Webhooks|NOT SCANNED|.*Next attempt in).*", re.MULTILINE)
@@ -169,8 +171,20 @@ def _has_arrived(part: RunningPart, marker: str) -> bool:
     return bool(found["arrived"])
 
 
+def _can_query(part: RunningPart) -> bool:
+    return _receiver(part).get("type") not in _WITHOUT_API
+
+
 def _check_receiver(part: RunningPart, _step: Step, _outcome: Json) -> None:
-    _has_arrived(part, _marker(part))
+    is_alerting = part.name == "alerting"
+    reports_acknowledgement = _can_query(part) and _receiver(part)["type"] != "webhook"
+    if is_alerting and part.settings.alerting_acknowledged and not reports_acknowledgement:
+        raise DrillError(
+            "dr_drill_alerting_acknowledged needs a dr_drill_receiver of the type pagerduty, opsgenie or jsm. No alert "
+            "was sent. Set such a receiver, or remove the variable."
+        )
+    if _can_query(part) or not is_alerting:
+        _has_arrived(part, _marker(part))
 
 
 def _await_delivery(part: RunningPart, marker: str, since: float, description: str, failure: str, advice: str) -> None:
@@ -178,6 +192,7 @@ def _await_delivery(part: RunningPart, marker: str, since: float, description: s
     if not delivery["arrived"]:
         raise DrillError(f"{failure} {delivery['problem']} {advice}")
     part.record(results.alert_result(since, delivery, description))
+    part.record({"measurements": {DELIVERY: DELIVERED}})
 
 
 def _alertmanager(part: RunningPart, **options: object) -> Json:
@@ -189,18 +204,49 @@ def _test_alert(part: RunningPart) -> Json:
     return _alertmanager(part, url=part.settings.alertmanagers[0], labels=labels)
 
 
+def _annotations(part: RunningPart) -> Json:
+    # The marker comes first, because a pager may show only the beginning of one annotation.
+    text = f"{_marker(part)}: This is a drill by {part.settings.operator}. You only need to acknowledge the alert."
+    return {"summary": text, "description": text}
+
+
+def _route_alert(part: RunningPart) -> Json:
+    """Return the result of _alert_acceptance. Raises DrillError if a route or a silence keeps the alert back."""
+    options = {**_test_alert(part), "annotations": _annotations(part), "objective": part.settings.objective(part.name)}
+    result = part.attempt("_alert_acceptance", check_mode=part.progress.dry_run, **options)
+    if result.get("obstacle"):
+        raise DrillError(f"DR_DRILL_TEST was not sent: {result['obstacle']} Correct that, or dr_drill_alerting_labels.")
+    return result
+
+
+def _send_to_unqueried_receivers(part: RunningPart) -> None:
+    start_time = part.clock()
+    receivers = require_success(_route_alert(part))["receivers"]
+    if not part.progress.dry_run:
+        seconds = round(part.clock() - start_time, 3)
+        evidence = f"DR_DRILL_TEST accepted by {', '.join(receivers):.1000}, according to Alertmanager's counters"
+        part.record({"measured": seconds, "measurements": {DELIVERY: ACCEPTED}, "evidence": [evidence]})
+
+
 def _send_alert(part: RunningPart, _step: Step, _outcome: Json) -> None:
-    summary = f"This is a drill by {part.settings.operator_name}. Acknowledge the alert. No other action is needed."
+    if not _can_query(part):
+        _send_to_unqueried_receivers(part)
+        return
+    if part.progress.dry_run:
+        # Only an obstacle counts. The drill itself needs neither Alertmanager's status nor its metrics.
+        _route_alert(part)
     part.progress.alert_sent_at = part.call(
         "alertmanager_alert",
         **_test_alert(part),
-        annotations={"summary": summary},
+        annotations=_annotations(part),
         duration=part.settings.alerting_acknowledge_wait + 300,
         check_mode=part.progress.dry_run,
     )["sent"]
 
 
 def _await_test_alert(part: RunningPart, _step: Step, _outcome: Json) -> None:
+    if not _can_query(part):
+        return
     failure = (
         f"DR_DRILL_TEST did not arrive at the {_receiver(part)['type']} receiver within "
         f"{part.settings.alerting_objective} s, although Alertmanager accepted it."

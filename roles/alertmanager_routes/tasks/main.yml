@@ -54,3 +54,22 @@
         reload: "{{ alertmanager_routes_reload }}"
         url: "{{ alertmanager_routes_url }}"
         ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
+
+# The package's directory, group and amtool do not exist yet, so this task uses substitutes. It writes nothing.
+- name: Check the receivers and routes before the installation
+  custodes.security_dr.alertmanager_config:
+    receivers: "{{ alertmanager_routes_receivers }}"
+    default: "{{ alertmanager_routes_default }}"
+    critical: "{{ alertmanager_routes_critical }}"
+    watchdog: "{{ alertmanager_routes_watchdog }}"
+    secrets: "{{ alertmanager_routes_secrets }}"
+    smtp: "{{ alertmanager_routes_smtp }}"
+    config: "{{ alertmanager_routes_config }}"
+    templates: "{{ alertmanager_routes_templates }}"
+    mute_time_intervals: "{{ alertmanager_routes_mute_time_intervals }}"
+    dest: /custodes-alertmanager.yml
+    group: root
+    amtool: /bin/true
+    reload: false
+  diff: false
+  when: ansible_check_mode and __alertmanager_routes_installed is changed
