@@ -73,6 +73,16 @@ def test_an_escrow_is_made_and_proven_without_the_kits_access(world):
 
 
 @pytest.mark.extra
+def test_a_drill_restores_on_the_node(world, tmp_path):
+    drill = {"dr_drill_mode": "drill", "dr_drill_records": str(tmp_path)}
+    run(world, "dr_drill", vault_store=world.store, vault_recovery_auth=world.login, **drill)
+    [file] = tmp_path.glob("drill-*.json")
+    [part] = json.loads(file.read_text())["parts"]
+    assert part["verdict"] == "passed"
+    assert "ran on node" in " ".join(part["evidence"])
+
+
+@pytest.mark.extra
 def test_two_snapshots_are_compared(world):
     world.cluster.client().write_data("secret/data/added", data={"data": {"a": "b"}})
     world.backed_up()

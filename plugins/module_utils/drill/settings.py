@@ -189,9 +189,12 @@ def check(settings: Settings, now: datetime) -> Json:
     if problems:
         raise DrillError(f"{' '.join(problems)} The drill was not started.")
     window = f"{settings.window['begin']} to {settings.window['end']}" if settings.affects_production else ""
-    hosts = {"failover_hosts": ["localhost", *settings.production_hosts]} if "failover" in settings.scope else {}
+    hosts: Json = {}
+    if "failover" in settings.scope:
+        hosts["failover_hosts"] = ["localhost", *settings.production_hosts]
     if "vault" in settings.scope and not settings.has_dr_cluster:
-        hosts["sandbox_hosts"] = ["all", "localhost"]
+        # As a list, this pattern collides with another one in the cache of Ansible, and matches no host.
+        hosts["sandbox_hosts"] = "all:localhost"
     return {
         "scope": settings.scope,
         "not_drilled": settings.not_drilled,
