@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from .data_loss import judge_loss
 from .record import FAILED, PASSED
 from .settings import Json, Settings
 
@@ -23,6 +24,8 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
     passed = record["verdict"] == PASSED
     note = [] if settings.mode == "drill" else ["This rehearsal has checked only the prerequisites of each part."]
     summary = [*note, *(f"{part['verdict']}: {part['title']}" for part in record["parts"])]
+    if loss := judge_loss(record):
+        summary.append(f"{loss.verdict}: Lose at most {loss.objective:g} s of data (vault_rpo)")
     summary += [f"not drilled: {part} needs {', '.join(names)}" for part, names in settings.not_drilled.items()]
     if outcome["report"].get("changed"):
         summary.append(f"Report: {settings.records}/report.html")

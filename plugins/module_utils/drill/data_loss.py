@@ -31,7 +31,7 @@ class DataLoss(NamedTuple):
 def judge_loss(drill: DrillRecord) -> DataLoss | None:
     """Return the loss. A rehearsal, a drill without the Vault part and a record without an objective have none."""
     part = next((part for part in drill["parts"] if part["name"] == "vault"), None)
-    if part is None or drill["mode"] != "drill" or "backups" not in drill:
+    if part is None or "backups" not in drill or drill["mode"] != "drill":
         return None
     backups, age = drill["backups"], part["measurements"].get("rpo_seconds")
     objective, at_risk = backups["rpo_objective_seconds"], backups["log_seconds_at_risk"]
