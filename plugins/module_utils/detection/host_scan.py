@@ -11,7 +11,7 @@ from contextlib import nullcontext
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import BaselineDamaged, BaselineMissing, BaselineTooNew, FileError
-from . import allowlist, baseline, earlier_baseline, programs, sweep
+from . import added_places, allowlist, baseline, earlier_baseline, programs, sweep
 from .baseline import Baseline
 from .findings import Finding, Scan, create_finding
 from .inventory import Inventory, Reader, empty_inventory, merge
@@ -78,6 +78,9 @@ def scan_host(
                 scans["listeners"] = Scan(list(settings.listeners.expired), scans["listeners"].blind_spots)
             except FileError as error:
                 problems.append(str(error))
+        if old:
+            old = added_places.complete(old, inventory, reader, scan_state.notes)
+            findings += added_places.describe(settings.baseline_file, scan_state.notes)
         if old and old.version == 1:
             old = earlier_baseline.complete(old, inventory, reader, scan_state.notes, now)
             findings.append(earlier_baseline.describe(settings.baseline_file, scan_state.notes))

@@ -15,8 +15,8 @@ from ..base.errors import BaselineDamaged, BaselineMissing, BusyError, CustodesE
 from ..base.run_lock import locked
 from ..base.times import format_utc
 from ..notify import delivery, spool
+from . import added_places, baseline, earlier_baseline, programs, sweep
 from . import alert_log as alerts
-from . import baseline, earlier_baseline, programs, sweep
 from .baseline import Baseline
 from .findings import Finding, Scan, create_finding, one_line
 from .host_scan import ScanResult, collect_inventory, list_listeners, scan_host, write_baseline
@@ -296,6 +296,8 @@ def rebaseline(
             reader, inventory = collect_inventory(settings, root, old, sweep.load(settings.sweep_file, old).privileged)
             listeners = list_listeners(running_programs.finish()["listeners"])
         scan_state = ScanState.load(settings.state_file)
+        if old:
+            old = added_places.complete(old, inventory, reader, scan_state.notes)
         if old and old.version == 1:
             old = earlier_baseline.complete(old, inventory, reader, scan_state.notes, now)
         changed = diff_items(old.items, inventory.items) if old else []
@@ -303,6 +305,7 @@ def rebaseline(
             baseline.describe_change(change, reader) for change in changed if not _is_unreadable(change, inventory)
         ]
         if old:
+            lines += [f"Not in the old baseline: {path}" for path in added_places.list_newer(scan_state.notes)]
             lines += [f"A listener was added: {name}" for name in listeners if name not in old.listeners]
             modified = sweep.load(settings.sweep_file, old).modified
             lines += [finding.summary for finding in integrity.scan(reader, old.timestamp, modified).findings]

@@ -262,7 +262,7 @@ RULES = {
         advice="If you expected a new baseline, no action is needed. Everything on the host now counts as legitimate.",
     ),
     "baseline.incomplete": Rule(
-        "low", "", "the baseline has an earlier format that lacks accounts and some files; medium if accounts changed",
+        "low", "", "the baseline of an earlier release lacks accounts or some files; medium if accounts changed",
         advice="Review the other findings, and the accounts that this command lists before it asks: custodes detect "
         "--rebaseline",
     ),

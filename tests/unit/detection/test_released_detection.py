@@ -275,3 +275,21 @@ def test_blind_spot_from_a_scan_without_baseline_is_resolved(host):
     state.save(host.scan_state)
     host.run()
     assert ("resolved", "scan.blind_spot") in host.read_logged_events()
+
+
+@pytest.mark.parametrize("name", ["etc/grub.d/40_custom", "usr/lib/dracut/modules.d/99x/module-setup.sh"])
+@pytest.mark.parametrize(("written", "severities"), [(NOW, []), (1_700_000_000.0, ["low"])])
+def test_a_boot_hook_pages_only_for_a_change_after_the_upgrade(tmp_path, received, name, written, severities):
+    host = Host(tmp_path, delivery=DELIVERY)
+    host.now = written
+    host.run()
+    state = scan_state.ScanState.load(str(host.state / "state.json"))
+    del state.notes["boot_hooks"]
+    state.save(str(host.state / "state.json"))
+    write(host, name)
+    for report in (host.run(), host.run()):
+        assert list(list_findings(report).values()) == severities
+    write(host, name, "changed")
+    write(host, f"{name}.new")
+    findings = list_findings(host.run())
+    assert findings[f"/{name}"] == findings[f"/{name}.new"] == "medium"

@@ -15,6 +15,11 @@ from itertools import product
 from ..inventory import Inventory, Reader
 from . import accounts
 
+BOOT_HOOKS = """
+    /usr/lib/dracut/{modules.d/*,dracut.conf.d}/ /etc/dracut.conf{,.d/} /etc/grub.d/ /etc/default/grub{,.d/}
+    {/etc,/usr/lib}/kernel/install.d/ /usr/share/initramfs-tools/{hooks,scripts/*}/"""
+"""The places that a baseline of release 1.1.0 or earlier lacks. See added_places.py."""
+
 PLACES = {
     "schedule.cron": """
         /etc/{crontab,anacrontab,cron.allow,cron.deny,fcron.conf} /etc/cron.{d,hourly,daily,weekly,monthly,yearly}/
@@ -46,7 +51,8 @@ PLACES = {
         {/etc,/usr/lib}/NetworkManager/dispatcher.d/{,*/} /etc/networkd-dispatcher/*/ /etc/network/*/
         /etc/dhcp/dhclient-{enter,exit}-hooks.d/ /etc/logrotate.{conf,d/} /etc/{inetd.conf,xinetd.d/}
         /etc/{xdg/autostart,X11/Xsession.d}/ ~/.config/{autostart,environment.d}/ ~/.local/share/dbus-1/services/
-        ~/.{xinitrc,xprofile,xsession,xsessionrc}""",
+        ~/.{xinitrc,xprofile,xsession,xsessionrc}"""
+    + BOOT_HOOKS,
 }
 """Paths by rule, with braces as in bash. Root's crontab has its own entry, because users can fill the spool."""
 
