@@ -48,18 +48,17 @@
       # Writing a test line does not count as a change to the host.
       changed_when: false
 
+    # In check mode, there is no marker, and the module only checks that it can search.
     - name: Search for the marker line in every backend
       custodes.security_dr.log_marker_info:
-        marker: "{{ __log_pipeline_marker.marker }}"
-        since: "{{ __log_pipeline_marker.time }}"
+        marker: "{{ __log_pipeline_marker.marker | default(omit) }}"
+        since: "{{ __log_pipeline_marker.time | default(omit) }}"
         backends: "{{ log_pipeline_backends }}"
         wait: "{{ log_pipeline_wait | default(30) }}"
       delegate_to: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
       become: false
       register: __log_pipeline_result
-      when: not ansible_check_mode
 
     - name: Show the delivery time for each backend
       ansible.builtin.debug:
         msg: "{{ __log_pipeline_result.summary }}"
-      when: not ansible_check_mode

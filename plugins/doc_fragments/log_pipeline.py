@@ -32,6 +32,7 @@ options:
         V(opentelemetry).
       - The connection settings are C(host), C(port), C(tls) (default V(true)), C(ca_file), C(user), C(token_env) (the
         name of an entry in O(secrets)), C(uri), C(compress) and C(queue_max_bytes).
+      - C(uri) is the whole path of a request. For V(es) and V(opensearch), you can omit the final C(/_bulk).
       - V(loki) also takes C(labels), C(hour_label) and C(tenant).
         V(es) and V(opensearch) take C(index), which can contain a date such as C(%Y.%m.%d). V(http) takes C(time_key),
         and V(axiom) takes C(dataset). An option of another type causes a warning.

@@ -86,6 +86,7 @@ def main() -> None:
 
     def action() -> dict[str, Any]:
         if module.check_mode:
+            markers.check_destination(module.params["file"])
             return {"changed": True}
         marker, file = markers.new_marker(), module.params["file"]
         sent = (

@@ -31,8 +31,8 @@ options:
   marker:
     description:
       - Text to search for. Must be 8 to 128 characters long and contain only letters, digits, C(_), C(.) and C(-).
+      - Without a marker, the module only checks that it can search each backend.
     type: str
-    required: true
   backends:
     description:
       - Log backends to search.
@@ -149,7 +149,7 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            "marker": {"type": "str", "required": True},
+            "marker": {"type": "str"},
             "backends": {"type": "list", "elements": "dict", "required": True, "options": BACKEND_SPEC},
             "wait": {"type": SECONDS, "default": 30.0},
             "since": {"type": "float"},
@@ -168,6 +168,9 @@ def _search(module: SecurityDrModule) -> dict[str, Any]:
     # The marker is not a secret: the operator needs it to search manually.
     module.no_log_values.discard(marker)
     targets = [backends.Backend(**entry) for entry in options["backends"]]
+    if marker is None:
+        backends.check_searches(targets)
+        return {"changed": False, "backends": {}, "summary": "every backend can be searched"}
     backends.check(targets, marker)
     since = time.time() - 600 if options["since"] is None else options["since"]
     started_at = time.time()

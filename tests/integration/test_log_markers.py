@@ -104,7 +104,7 @@ def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) 
     backends = [{"name": name, "type": "loki", "url": "http://127.0.0.1:1"} for name in ("one", "two")]
     outputs = {
         f"fluent_bit_{name}": {"type": "http", "host": host, "port": 1, "tls": False}
-        for name, host in (("primary", "10.0.0.1"), ("secondary", "10.0.0.2"))
+        for name, host in (("primary", "127.0.0.1"), ("secondary", "127.0.0.2"))
     }
     # Values from -e are strings. An outage of half an hour needs a queue of 295 MB.
     result = playbook.run(

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import socket
 from concurrent.futures import ThreadPoolExecutor
@@ -76,3 +77,20 @@ def test_one_backend_is_behind_a_proxy_and_the_other_is_not(tmp_path):
             wait_for("the line in both backends", lambda: count(metric, "primary") == count(metric, "secondary") == 1)
     assert {head.split()[1] for head in tunnels} == {"logs.example.test:443"}
     assert "Proxy-Authorization: Basic bG9nczpwdw==" in tunnels[0]
+
+
+@FORMATS
+def test_the_subpath_and_the_secret_arrive_unchanged(tmp_path, config_format):
+    secret = "\"a $B $(c) {d} #e,  %f\\n 'g' ;ü=${h"
+    with serving(OK) as search, serving(OK) as other:
+        address = {"host": "127.0.0.1", "tls": False}
+        own = {"name": "http", **address, "port": other.port, "header": "Authorization Bearer ${SECRET}"}
+        login = {"user": "u", "token_env": "SECRET"}
+        primary = {"type": "opensearch", **address, "port": search.port, "uri": "/search/", **login}
+        options = {"primary": primary, "snippet": {"outputs": [own]}, "secrets": {"SECRET": secret}}
+        with LocalPipeline(tmp_path, format=config_format, **options) as pipeline:
+            pipeline.append("a line")
+            wait_for("both requests", lambda: search.requests and other.requests)
+    assert search.requests[0].startswith(b"POST /search/_bulk ")
+    assert base64.b64encode(f"u:{secret}".encode()) + b"\r\n" in search.requests[0]
+    assert f"Bearer {secret}\r\n".encode() in other.requests[0]

@@ -29,7 +29,7 @@ from ..base.untrusted import DataError, check_types, check_value_count, load_jso
 from ..net import http_api, transport
 from ..net.deadline import TIMEOUTS_PER_REQUEST
 from ..net.tls import create_tls_context
-from .marker import is_marker_line
+from .marker import is_marker_line, new_marker
 from .search_queries import MAX_HITS, find_candidates
 
 MARKER = re.compile(r"[A-Za-z0-9_.-]{8,128}")
@@ -150,6 +150,27 @@ def contains_marker(backend: Backend, marker: str, since: float) -> bool:
     Raises LogsError.
     """
     return TYPES[backend.type](backend, marker, since)
+
+
+def check_searches(backends: Sequence[Backend]) -> None:
+    """Search each backend for a line that nobody has logged. Raises LogsError with every failed search."""
+    marker = new_marker()
+    check(backends, marker)
+    results = wait(backends, marker, time.time(), 0, _search_before_first_line)
+    problems = [result.problem for result in results.values() if result.problem]
+    if problems:
+        raise LogsError(f"Cannot search the log backends: {' '.join(problems)} Nothing was changed.")
+
+
+def _search_before_first_line(backend: Backend, marker: str, since: float) -> bool:
+    try:
+        return contains_marker(backend, marker, since)
+    except HttpError as error:
+        # The first line creates the index. Any other API may report an empty result in this way.
+        is_empty = error.status == 404 and (backend.type == "http" or "no such index" in error.reason)
+        if not is_empty:
+            raise
+    return False
 
 
 def wait(

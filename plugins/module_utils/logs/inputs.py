@@ -110,6 +110,12 @@ def build_inputs(options: Mapping[str, Any]) -> list[Section]:
     return sections
 
 
+def check_type(number: int, kind: Any) -> None:
+    """Raise LogsError if no input has this type."""
+    if kind not in INPUTS:
+        raise LogsError(f"Input {number} has the unknown type {kind!r:.40}. Valid types: {', '.join(INPUTS)}.")
+
+
 def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any]) -> Section:
     kind = spec.get("type")
     # If mem_buf_limit is set to any value, Fluent Bit moves waiting chunks to disk. The limit does not pause an input
@@ -123,8 +129,7 @@ def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any
             "name": "systemd", "tag": "journal", "db": f"{get_storage_path(options)}/journal.db",
             "read_from_tail": "on" if spec.get("read_from_tail") else "off", **common,
         }  # fmt: skip
-    if kind not in INPUTS:
-        raise LogsError(f"Input {number} has the unknown type {kind!r:.40}. Valid types: {', '.join(INPUTS)}.")
+    check_type(number, kind)
     path = spec.get("path") or (CONTAINERS if kind == "containers" else "")
     if not path:
         raise LogsError(f"Input {number} has type files, which requires the path option.")

@@ -13,6 +13,8 @@ import re
 import secrets
 import socket
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 from ..base.errors import LogsError
 from ..base.paths import open_file
@@ -44,20 +46,37 @@ def is_marker_line(record: object, marker: str, field: str = "") -> bool:
     return bool(found) and not _QUESTION.search(f"{field}={before}")
 
 
+def check_destination(file: str | None) -> None:
+    """Raise LogsError if no line could be logged to the file, or without a file to the journal. Writes nothing."""
+    if not file:
+        with _connect_to_journal(JOURNAL):
+            return
+    can_be_created = not os.path.lexists(file) and os.access(os.path.join(os.path.dirname(file), "."), os.W_OK)
+    if not can_be_created:
+        _append(file, b"", 0)
+
+
 def write_to_journal(marker: str, path: str = JOURNAL) -> float:
     """Log the line as the program ``custodes``; return the time in seconds since the epoch. Raises LogsError."""
     now = time.time()
     fields = f"MESSAGE={format_message(marker)}\nPRIORITY=6\nSYSLOG_IDENTIFIER=custodes\n"
+    with _connect_to_journal(path) as journal:
+        journal.send(fields.encode())
+    return now
+
+
+@contextmanager
+def _connect_to_journal(path: str) -> Iterator[socket.socket]:
     try:
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as journal:
             journal.settimeout(10)
-            journal.sendto(fields.encode(), path)
+            journal.connect(path)
+            yield journal
     except OSError as error:
         raise LogsError(
             f"Cannot log to the journal at {path}: {error.strerror or error}. Is systemd-journald running? On a host "
             "without journald, specify a file that Fluent Bit reads."
         ) from error
-    return now
 
 
 def append_to_file(marker: str, path: str, line_format: str = "plain") -> float:
@@ -74,11 +93,16 @@ def append_to_file(marker: str, path: str, line_format: str = "plain") -> float:
         if line_format == "cri"
         else f"{stamp} {format_message(marker)}\n"
     )
+    _append(path, line.encode(), os.O_CREAT)
+    return now
+
+
+def _append(path: str, data: bytes, flags: int) -> None:
     try:
-        handle = open_file(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644)
+        handle = open_file(path, os.O_WRONLY | os.O_APPEND | flags, 0o644)
         try:
             # Use a single write so that the line is not interleaved with output from other programs.
-            os.write(handle, line.encode())
+            os.write(handle, data)
         finally:
             os.close(handle)
     except OSError as error:
@@ -86,7 +110,6 @@ def append_to_file(marker: str, path: str, line_format: str = "plain") -> float:
             f"Cannot append a line to {path}: {error.strerror}. Specify a regular file in an existing directory. "
             "The file must be one that Fluent Bit reads, and must not be a symbolic link."
         ) from error
-    return now
 
 
 def format_message(marker: str) -> str:

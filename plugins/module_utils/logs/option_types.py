@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 from ..base.errors import LogsError
 from ..base.module_options import list_unknown
-from . import file_patterns, listeners, outputs, s3
+from . import file_patterns, inputs, listeners, outputs, s3
 
 VARIABLE_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 
@@ -100,8 +100,8 @@ _CONNECTION: dict[str, Convert] = {
 BACKEND_TYPES: dict[str, dict[str, Convert]] = {
     "loki": {**_CONNECTION, "uri": _uri, "labels": _labels, "hour_label": _boolean, "tenant": _text},
     "http": {**_CONNECTION, "uri": _uri, "time_key": _text},
-    "es": {**_CONNECTION, "index": _text},
-    "opensearch": {**_CONNECTION, "index": _text},
+    "es": {**_CONNECTION, "uri": _uri, "index": _text},
+    "opensearch": {**_CONNECTION, "uri": _uri, "index": _text},
     "opentelemetry": {**_CONNECTION, "uri": _uri},
 }
 _LOCAL_FILE: dict[str, Convert] = {"path": _text, "max_bytes": _number, "keep": _number}
@@ -113,14 +113,12 @@ BACKEND_OPTIONS = {"type", "preset", "dataset"}.union(*BACKEND_TYPES.values())
 def convert_input(number: int, spec: Mapping[str, Any]) -> Converted:
     """Return the options of an input. Raises LogsError."""
     owner = f"Input {number}"
+    kind = str(spec.get("type"))
+    inputs.check_type(number, spec.get("type"))
     _reject_unknown(owner, spec, INPUT_OPTIONS)
     listeners.reject_foreign_options(number, spec)
-    kind = str(spec.get("type"))
     if spec.get("read_from_tail") is not None and kind != "journal":
         raise LogsError(f"{owner} sets read_from_tail, which only the journal type supports.")
-    if kind not in INPUT_TYPES:
-        # inputs.build_inputs() reports the type.
-        return Converted(dict(spec), [])
     options = _convert(owner, spec, INPUT_TYPES[kind])
     foreign = _list_foreign(spec, {"type", *INPUT_TYPES[kind]})
     warnings = [_no_effect(owner, name, f"the type {kind} does not have this option") for name in foreign]
@@ -133,11 +131,13 @@ def convert_input(number: int, spec: Mapping[str, Any]) -> Converted:
 def convert_backend(alias: str, spec: Mapping[str, Any]) -> Converted:
     """Return the options of a backend. Raises LogsError."""
     owner = f"The {alias} output"
+    if spec.get("type"):
+        outputs.check_type(alias, spec["type"])
     _reject_unknown(owner, spec, BACKEND_OPTIONS)
     preset = outputs.PRESETS.get(str(spec.get("preset")), {})
     kind = str(spec.get("type") or preset.get("type"))
     if kind not in BACKEND_TYPES:
-        # outputs.build_output() reports the type.
+        # outputs.build_output() reports the missing type or the unknown preset.
         return Converted(dict(spec), [])
     options = _convert(owner, spec, BACKEND_TYPES[kind])
     foreign = _list_foreign(spec, {"type", "preset", "dataset", *BACKEND_TYPES[kind]})
@@ -145,6 +145,8 @@ def convert_backend(alias: str, spec: Mapping[str, Any]) -> Converted:
     uri = str(options.get("uri") or preset.get("uri"))
     if options.get("dataset") and not (preset and "{dataset}" in uri):
         reasons["dataset"] = "only the uri of the preset axiom contains a dataset"
+    if kind in ("es", "opensearch") and "?" in uri:
+        reasons["a query in uri"] = f"the type {kind} takes only a path"
     if options.get("ca_file") and options.get("tls") is False:
         reasons["ca_file"] = "tls is false"
     if options.get("user") and not options.get("token_env"):

@@ -20,7 +20,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, urlsplit
 
 from ..base.errors import LogsError
 from . import index_names, s3
@@ -128,9 +128,8 @@ def build_output(alias: str, spec: Mapping[str, Any], labels: Mapping[str, str] 
     Raises LogsError.
     """
     spec = apply_preset(alias, spec)
-    kind = spec.get("type")
-    if kind not in _KINDS:
-        raise LogsError(f"The {alias} output has the unknown type {kind!r:.40}. Valid types: {', '.join(_KINDS)}.")
+    check_type(alias, spec.get("type"))
+    kind = spec["type"]
     for name in ("host", "port"):
         if not spec.get(name):
             raise LogsError(f"The {alias} output does not set {name}, which is required.")
@@ -143,6 +142,12 @@ def build_output(alias: str, spec: Mapping[str, Any], labels: Mapping[str, str] 
     except LogsError as error:
         error.args = (f"The {alias} output {error}",)
         raise
+
+
+def check_type(alias: str, kind: Any) -> None:
+    """Raise LogsError if no backend has this type."""
+    if kind not in TYPES:
+        raise LogsError(f"The {alias} output has the unknown type {kind!r:.40}. Valid types: {', '.join(TYPES)}.")
 
 
 def _build_tls(spec: Mapping[str, Any]) -> Section:
@@ -215,7 +220,14 @@ def _build_opensearch(spec: Mapping[str, Any]) -> Section:
 def _build_index(spec: Mapping[str, Any]) -> Section:
     index = spec.get("index") or "logs"
     index_names.check(str(index))
-    return {"index": index, "suppress_type_name": "on", "replace_dots": "on"}
+    return {"index": index, **_build_subpath(spec), "suppress_type_name": "on", "replace_dots": "on"}
+
+
+def _build_subpath(spec: Mapping[str, Any]) -> Section:
+    uri = str(spec.get("uri") or "")
+    # Fluent Bit appends /_bulk.
+    path = urlsplit(uri).path.rstrip("/").removesuffix("/_bulk")
+    return {"path": path} if path else {}
 
 
 def _build_opentelemetry(spec: Mapping[str, Any]) -> Section:

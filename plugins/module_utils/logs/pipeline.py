@@ -14,6 +14,7 @@ from ..base.redaction import find_inline_secrets, looks_like_token
 from ..base.secret_values import clean_secret
 from . import (
     defaults,
+    dry_run,
     fluent_bit,
     kubernetes,
     listeners,
@@ -82,6 +83,11 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
         service.reject_drop_in(config_path)
         warnings += service.warn_of_takeover()
         runs_other_config = service.runs_other_config(config_path)
+    runs_on_this_host = starts_config and root == "/"
+    if check_mode and runs_on_this_host:
+        sections = fluent_bit.build_sections(options)
+        dry_run.check_ports(sections, service.list_processes())
+        warnings += dry_run.warn_of_unreachable(sections, secrets)
     restart = has_unit and (bool(changes) or runs_other_config or installation.needs_restart())
     if not check_mode and (changes or restart):
         installation.install(changes, reload_unit=runs_other_config)

@@ -16,17 +16,14 @@ from urllib.parse import urlsplit
 
 from ..base.errors import LogsError
 from ..net.tls import create_tls_context
-from . import disk, fluent_bit, listeners, queues, snippet
+from . import disk, fluent_bit, listeners, queues, snippet, variables
 from .outputs import PRIMARY, SECONDARY, apply_preset, uses_api_key
 
 Resolve = Callable[[str], Sequence[str]]
 
 MIN_QUEUE_BYTES = 4 * queues.CHUNK_BYTES
 """Minimum queue size. A smaller queue holds only the chunk that is being written and the chunk that is being sent."""
-BUILTIN_VARIABLES = ("HOSTNAME",)
-"""Variables that Fluent Bit sets itself."""
 
-_VARIABLE = re.compile(r"\$\{([^}]*)\}")
 _HOST = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9.])?|[0-9A-Fa-f:.]+")
 _LABEL = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _PRIVATE_NAME = re.compile(r"[^.]+|.*\.(svc|local|localhost|internal|lan|home\.arpa)", re.IGNORECASE)
@@ -61,7 +58,7 @@ def problems(
     outputs = {alias: apply_preset(alias, options["outputs"][alias]) for alias in (PRIMARY, SECONDARY)}
     errors = [message for alias, output in outputs.items() for message in _check_output(alias, output, resolve)]
     errors += _check_independence(outputs, resolve) + list(_check_queues(options)) + list(_check_backlog(options))
-    errors += [*_check_variables(sections, environment), *_check_s3(options.get("s3") or {}, resolve)]
+    errors += [*variables.find_problems(sections, environment), *_check_s3(options.get("s3") or {}, resolve)]
     errors += [*listeners.find_problems(sections, root), *snippet.find_problems(sections)]
     if root is not None:
         errors += [message for alias, output in outputs.items() for message in _check_ca_file(alias, output, root)]
@@ -82,14 +79,14 @@ def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
 
 def proxy_warnings(environment: Mapping[str, str]) -> list[str]:
     """Return warnings about proxy variables that Fluent Bit 5.1.1 reads differently from other programs."""
-    variables = {name.upper(): value for name, value in environment.items()}
-    if not variables.get("HTTP_PROXY"):
+    by_name = {name.upper(): value for name, value in environment.items()}
+    if not by_name.get("HTTP_PROXY"):
         return [
             f"The variable {name} has no effect: Fluent Bit reads only HTTP_PROXY, also for TLS. Use that name."
             for name in ("HTTPS_PROXY", "ALL_PROXY")
-            if variables.get(name)
+            if by_name.get(name)
         ]
-    direct_hosts = variables.get("NO_PROXY", "")
+    direct_hosts = by_name.get("NO_PROXY", "")
     has_pattern = re.search(r"(^|,) *\.|[*/]", direct_hosts) is not None and direct_hosts != "*"
     if has_pattern:
         return ["A domain, wildcard or network in NO_PROXY has no effect. List each host as its output names it."]
@@ -189,27 +186,6 @@ def _check_backlog(options: Mapping[str, Any]) -> Iterator[str]:
             "limit. Use fewer inputs (the files type accepts several paths, separated by commas), or lower "
             "outage_seconds."
         )
-
-
-def _check_variables(sections: Mapping[str, Any], environment: Optional[Mapping[str, str]]) -> Iterator[str]:
-    all_sections = [*sections["inputs"], *sections["parsers"], *sections["filters"], *sections["outputs"]]
-    alias_by_variable = {
-        name: section.get("alias", section["name"])
-        for section in all_sections
-        for value in section.values()
-        for name in _VARIABLE.findall(str(value))
-    }
-    for name, alias in sorted(alias_by_variable.items()):
-        if name in BUILTIN_VARIABLES or environment is None:
-            continue
-        value = environment.get(name)
-        if not value:
-            yield (
-                f"The {alias} section uses the variable {name}, which is not set. Fluent Bit would only warn, and send "
-                "an empty value. Add the variable to the secrets option."
-            )
-        elif not value.isprintable() or value != value.strip():
-            yield f"The secret {name} has a line break, or leading or trailing whitespace. Remove that character."
 
 
 def _check_ca_file(alias: str, output: Mapping[str, Any], root: str) -> Iterator[str]:

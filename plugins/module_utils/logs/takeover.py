@@ -85,11 +85,14 @@ class Service(NamedTuple):
                 "drop-in, and run this task again."
             )
 
+    def list_processes(self) -> list[str]:
+        """Return the IDs of the main process, which is 0 for a stopped service, and of its children."""
+        pid = self._show("MainPID").get("MainPID", "0")
+        return [pid, *self._read(f"/proc/{pid}/task/{pid}/children").split()]
+
     def runs_other_config(self, config: str) -> bool:
         """Return whether the service has a process, and neither that process nor a child runs `config`."""
-        pid = self._show("MainPID").get("MainPID", "0")
-        children = self._read(f"/proc/{pid}/task/{pid}/children").split()
-        commands = [command for process in (pid, *children) if (command := self._read_command(process))]
+        commands = [command for process in self.list_processes() if (command := self._read_command(process))]
         return bool(commands) and all(config not in other_config.read(one, self.root).files for one in commands)
 
     def verify(self, config: str) -> None:

@@ -36,6 +36,14 @@
     binary: "{{ fluent_bit_binary }}"
     unit: "{{ lookup('ansible.builtin.template', 'fluent-bit.service') }}"
     state: "{{ fluent_bit_state }}"
+  register: __fluent_bit_configured
+
+- name: Fail in check mode if a real run would not find Fluent Bit
+  ansible.builtin.fail:
+    msg: >-
+      {{ fluent_bit_binary }} does not exist. Install Fluent Bit 5.1 or newer, set fluent_bit_install so that the role installs it,
+      or set fluent_bit_binary to its path. Nothing was changed.
+  when: fluent_bit_state == 'present' and not __fluent_bit_configured.validated and not fluent_bit_install | bool
 
 - name: Check whether the timer of the dead-letter queue is installed
   ansible.builtin.stat:

@@ -67,7 +67,7 @@ def test_a_uri_starts_with_a_slash(tmp_path, uri, sent):
         (primary("http", time_key="hostname"), "sets time_key, which has no effect"),
         (primary("loki", index="logs"), "sets index, which has no effect"),
         (primary("http", labels={"a": "b"}), "sets labels, which has no effect"),
-        (primary("opensearch", uri="/search"), "sets uri, which has no effect"),
+        (primary("opensearch", uri="/search?pipeline=a"), "a query in uri, which has no effect"),
         (primary("opentelemetry", tenant="a"), "sets tenant, which has no effect"),
         (primary("http", dataset="a"), "sets dataset, which has no effect"),
         (primary("loki", user="a"), "sends no credentials"),
@@ -119,3 +119,33 @@ def test_a_value_that_would_lose_or_leak_lines_is_refused(tmp_path, changed, rea
 def test_only_the_operator_can_set_the_host_name(tmp_path, own, is_renamed):
     renames = [rule for section in render(tmp_path, snippet=own)["filters"] for rule in section.get("hard_rename", [])]
     assert ("hostname untrusted_hostname" in renames) == is_renamed
+
+
+@pytest.mark.parametrize("output", [{"kind": "opensearch"}, {"kind": "es"}, {"kind": "es", "token_env": "SET"}])
+@pytest.mark.parametrize(("uri", "path"), [("a/b/", "/a/b"), ("/search/_bulk", "/search"), ("/_bulk", None)])
+def test_the_uri_of_a_search_server_is_its_subpath(tmp_path, output, uri, path):
+    assert render(tmp_path, **primary(**output, uri=uri))["outputs"][0].get("path") == path
+
+
+@pytest.mark.parametrize(
+    ("changed", "secret"),
+    [
+        (primary("opensearch", user="a", token_env="SET"), "a${hunter}b"),
+        (primary("http", token_env="SET"), "hunter${HOSTNAME}"),
+        (primary("loki", labels={"team": "${SET}"}), "hunter,b"),
+        (primary("http", uri="/in/${SET}"), "hunter b"),
+        (primary("http", uri="/{a}/${SET}"), "hunter"),
+        ({"metrics_listen": "${UNSET}"}, "hunter"),
+        ({"snippet": {"outputs": [{"name": "http", "header": ["X-A b", "X-Key ${SET}"]}]}}, "${hunter:-b}"),
+    ],
+)
+def test_a_value_that_fluent_bit_would_change_is_refused(tmp_path, changed, secret):
+    with pytest.raises(LogsError, match=r"secret SET|variable") as raised:
+        configure(tmp_path, **changed, secrets={"SET": secret})
+    assert "hunter" not in str(raised.value)
+
+
+@pytest.mark.parametrize("changed", [{"inputs": [{"type": "forward", "port": 24224}]}, primary("forward", tag="a")])
+def test_an_unknown_type_is_reported_before_its_options(tmp_path, changed):
+    with pytest.raises(LogsError, match="unknown type 'forward'"):
+        configure(tmp_path, **changed)
