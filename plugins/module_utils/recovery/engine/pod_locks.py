@@ -83,7 +83,7 @@ def _read_holder(kubectl: Kubectl, name: str) -> dict[str, Any]:
 
 
 def release_lease(kubectl: Kubectl, name: str, lock_id: str) -> None:
-    """Remove the lock of the StatefulSet `name`, which may not exist, if this recovery holds it. Raises KubectlError."""
+    """Remove the lock of the StatefulSet `name`, even a missing one, if this recovery holds it. Raises KubectlError."""
     if _read_holder(kubectl, name)["id"] == lock_id:
         kubectl.run("delete", f"lease/{name}{_SUFFIX}", "--wait=false", "--ignore-not-found")
 
