@@ -69,11 +69,18 @@ time:
   returned: when a line was logged
   type: float
   sample: 1795550423.118
+lossy_outputs:
+  description: Outputs of the running C(fluent-bit.service) that drop lines after at most three retries.
+  returned: when a line was logged
+  type: list
+  elements: str
+  sample: [loki (loki.example.com)]
 """
 
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker as markers
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.takeover import Service
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
@@ -84,15 +91,22 @@ def main() -> None:
         vault=False,
     )
 
+    def run(command: Any, _environment: Any) -> tuple[int, str]:
+        if not module.get_bin_path(command[0]):
+            return 127, ""
+        code, output, _errors = module.run_command(list(command))
+        return code, output
+
     def action() -> dict[str, Any]:
         if module.check_mode:
             markers.check_destination(module.params["file"])
             return {"changed": True}
+        lossy_outputs = Service(run, "/").list_lossy_outputs()
         marker, file = markers.new_marker(), module.params["file"]
         sent = (
             markers.append_to_file(marker, file, module.params["format"]) if file else markers.write_to_journal(marker)
         )
-        return {"changed": True, "marker": marker, "time": sent}
+        return {"changed": True, "marker": marker, "time": sent, "lossy_outputs": lossy_outputs}
 
     module.run(action)
 

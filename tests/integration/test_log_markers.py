@@ -24,7 +24,7 @@ from integration.run_ansible import Ansible, Task, task
 from lab.loki import Loki
 from lab.pki import Authority
 from lab.playbook import Playbook
-from lab.processes import wait_for
+from lab.processes import free_port, wait_for
 from lab.receiver import Receiver
 
 
@@ -76,6 +76,25 @@ def test_the_playbook_fails_for_the_backend_without_the_line(tmp_path: Path) -> 
     )
     assert result.rc != 0
     assert f"msg: second did not return the line {(tmp_path / 'first').read_text().split()[-1]}" in result.flat_output
+
+
+@pytest.mark.extra
+@pytest.mark.parametrize(("binary", "problem"), [("/none", "set fluent_bit_binary"), ("/bin/true", "Cannot search")])
+def test_check_mode_fails_like_the_real_run(tmp_path, binary, problem):
+    port = free_port()
+    backends = [{"name": name, "type": "loki", "url": f"http://127.0.0.1:{port}"} for name in ("one", "two")]
+    outputs = {
+        f"fluent_bit_{name}": {"type": "http", "host": host, "port": port, "tls": False}
+        for name, host in (("primary", "127.0.0.1"), ("secondary", "127.0.0.2"))
+    }
+    result = make_playbook(tmp_path, "deploy_log_pipeline").run(
+        "--check", log_pipeline_backends=backends, log_pipeline_marker_file=str(tmp_path / "app.log"),
+        fluent_bit_binary=binary, fluent_bit_metrics_port=port, fluent_bit_outage_hours=0.1,
+        fluent_bit_queue_max_bytes=100_000_000, fluent_bit_dead_letter_max_bytes=0, **outputs,
+    )  # fmt: skip
+    assert result.rc != 0
+    assert problem in result.flat_output, result.output
+    assert "Cannot reach the primary output" in result.flat_output
 
 
 @pytest.mark.extra

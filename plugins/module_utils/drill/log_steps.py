@@ -31,6 +31,13 @@ def _find_line(part: RunningPart, step: Step, outcome: Json) -> None:
             f"Cannot log a line on {step.host}: the host is unreachable. Repair the host, or remove it from "
             "dr_drill_logs_hosts."
         )
+    if lossy := outcome.get("lossy_outputs"):
+        # The output may send to another backend than the primary one, so only the outage decides the verdict.
+        finding = (
+            f"Fluent Bit on {step.host} drops lines after at most three retries of these outputs: "
+            f"{', '.join(lossy):.500}. Set their retry_limit to no_limits."
+        )
+        part.record({"findings": [finding]})
     # The line was logged after the end of the previous step.
     line = {"item": step.host, "marker": outcome["marker"], "since": max(progress.done.values(), default=None)}
     backends = [settings.logs_secondary, *([settings.logs_primary] if progress.dry_run else [])]

@@ -24,11 +24,15 @@ _YAML_LIST = re.compile(r"(?m)^( *)(inputs|outputs|includes): *(?:#.*)?\n((?:(?:
 
 @dataclass
 class Pipeline:
-    """The files of a configuration, and a short description of each input and output."""
+    """The files of a configuration, and a short description of each input and output.
+
+    `lossy_outputs` are the outputs to a host that drop lines after at most three retries.
+    """
 
     files: list[str] = field(default_factory=list)
     inputs: list[str] = field(default_factory=list)
     outputs: list[str] = field(default_factory=list)
+    lossy_outputs: list[str] = field(default_factory=list)
 
 
 def find_config(command: Sequence[str]) -> Optional[str]:
@@ -67,6 +71,9 @@ def _read_file(path: str, root: str, pipeline: Pipeline) -> None:
             pipeline.inputs.append(_describe(entry, "path", "port"))
         elif kind == "outputs":
             pipeline.outputs.append(_describe(entry, "host", "bucket"))
+            retries = _find_value(entry, "retry_limit").lower() or "1"
+            if _find_value(entry, "host") and retries in ("no_retries", "0", "1", "2", "3"):
+                pipeline.lossy_outputs.append(_describe(entry, "host"))
         elif kind == "includes":
             pattern = os.path.join(os.path.dirname(path), entry.strip(" \n'\""))
             for included in sorted(glob.glob(root + pattern)):

@@ -57,6 +57,11 @@ class Service(NamedTuple):
         )
         return [message]
 
+    def list_lossy_outputs(self) -> list[str]:
+        """Return the outputs of the running service that drop lines in a short outage."""
+        pipelines = [other_config.read(self._read_command(pid), self.root) for pid in self.list_processes()]
+        return sorted({output for pipeline in pipelines for output in pipeline.lossy_outputs})
+
     def has_other_unit(self) -> bool:
         """Return whether the operator wrote the unit file, or it does not exist."""
         text = self._read(_UNIT_FILE)

@@ -13,6 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import check
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.takeover import Service
 from unit.drill.samples import NOW, running, settings
 
 
@@ -40,3 +41,14 @@ def test_a_rehearsal_finds_that_the_fault_stops_both_backends():
     backends = {f"logs_{name}": {"name": name, "url": "https://loki.example.com"} for name in ("primary", "secondary")}
     with pytest.raises(DrillError, match="dr_drill_logs_secondary"):
         check(settings(mode="rehearsal", **backends), datetime.fromtimestamp(NOW, timezone.utc))
+
+
+@pytest.mark.parametrize(("option", "count"), [("", 1), ("Retry_Limit 3", 1), ("Retry_Limit False", 0)])
+def test_a_rehearsal_finds_an_output_with_few_retries(tmp_path, option, count):
+    (tmp_path / "proc/7").mkdir(parents=True)
+    (tmp_path / "proc/7/cmdline").write_text("fluent-bit\0-c\0/own.conf")
+    (tmp_path / "own.conf").write_text(f"[OUTPUT]\n Name stdout\n[OUTPUT]\n Name loki\n Host loki\n {option}\n")
+    lossy = Service(lambda *_call: (0, "MainPID=7"), str(tmp_path)).list_lossy_outputs()
+    part = running("logs", lambda *_call: {}, {"dry_run": True})
+    steps.run(part, Step(Code.LOG_LINE, host="app-1"), {"marker": "m", "lossy_outputs": lossy})
+    assert len(part.result.get("findings", [])) == count
