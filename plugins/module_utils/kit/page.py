@@ -46,8 +46,7 @@ For an older snapshot, add `-e vault_recovery_snapshot=previous`.
 
 {commands}
 The kit's login to Vault {login}.{spare} A playbook asks for a token before it writes to a running cluster.
-{store_key}The proof and single secrets also need key shares, and a standby node or bubblewrap with `vault` or `bao`.
-If the first node is down, add `-e vault_kit_url=https://NODE:8200` for single secrets and the lost window.
+{store_key}{sandbox}
 
 {audit}
 
@@ -59,6 +58,10 @@ Keep a copy outside of Vault and its site, and the password in another place. Wi
 access to every secret. Run protect_vault again when the version, the nodes, the store or the CA change. It says when
 the copies must be replaced.
 """
+_HOST_SANDBOX = """\
+The proof and single secrets also need key shares, and a standby node or bubblewrap with `vault` or `bao`.
+If the first node is down, add `-e vault_kit_url=https://NODE:8200` for single secrets and the lost window."""
+_POD_SANDBOX = "The proof and single secrets also need key shares, and Linux with bubblewrap."
 _LOG = """\
 A recovery also replays the archived Raft log, up to its last second. For the state at an earlier second, add
 `-e vault_recovery_snapshot=2027-01-04T14:03:06Z`. The list of the snapshots shows the recoverable periods.
@@ -85,13 +88,15 @@ continue the backups, and this kit describes them. A `rehearsal` changes neither
 that cannot reach production or its databases. If the old servers still run, but are empty, omit `-i new-hosts`."""
 
 _ONTO_PODS = """\
-{deployment}
+{first}{deployment}
 
     ansible-playbook recover-vault.yml
 
 Answer `takeover` if the pods replace production: the run then applies the CronJob, and ends when a Job has stored a
 snapshot. A `rehearsal` changes neither the store nor the kit, but needs pods that cannot reach production or its
-databases. Without a terminal, add `-e vault_recovery_takeover=true`."""
+databases. Without a terminal, add `-e vault_recovery_takeover=true`.
+
+In a new Kubernetes cluster, then write `auth/kubernetes/config` again, and check that an application can log in."""
 _WITH_RELEASE = """\
 If the namespace {pods.namespace} is lost, run this command here. It names the kubectl context, offers to install the
 Helm release {pods.release} ({pods.chart}), and restores the newest snapshot. Update the kit after each helm upgrade."""
@@ -138,6 +143,7 @@ def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace
         sites=_describe_sites(content),
         login="only reads, and switches the sites" if request.site_b else "only reads",
         spare=" Its spare login takes snapshots." if "vault_protect_spare_auth" in content.variables else "",
+        sandbox=_POD_SANDBOX if pods else _HOST_SANDBOX,
         store_key=_describe_store_key(content),
         needs="\n".join(f"- {need}" for need in _list_needs(content, saved, namespace)),
         copy=_COPY,
@@ -157,15 +163,15 @@ def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace
 def _describe_pods(pods: SavedNamespace) -> str:
     deployment = _WITHOUT_RELEASE if pods.obstacle else _WITH_RELEASE
     chart = f" ({pods.chart})" if pods.chart else ""
-    return _ONTO_PODS.format(deployment=deployment.format(pods=pods, chart=chart))
+    needs = ", ".join(pods.needs)
+    first = f"Before a recovery, create the namespace {pods.namespace} and these objects: {needs}.\n\n" if needs else ""
+    return _ONTO_PODS.format(first=first, deployment=deployment.format(pods=pods, chart=chart))
 
 
 def _list_pod_needs(pods: SavedNamespace) -> Iterator[str]:
     yield "A Kubernetes cluster that can pull the images, and provides volumes."
     if not pods.obstacle:
         yield "`helm` 3.13 or newer, and the permission to install the chart."
-    if pods.needs:
-        yield f"Before the recovery, the namespace {pods.namespace} and these objects: {', '.join(pods.needs)}."
     if pods.cronjob_needs:
         yield f"For the backups: {', '.join(pods.cronjob_needs)}."
 

@@ -237,8 +237,9 @@ class Plan:
         if self.missing_for_escrow:
             yield f"No current escrow snapshot protects you from the loss of the seal key: {self.missing_for_escrow}."
         if not self.is_watched:
+            rule = "an alert for the CronJob" if self.site.is_in_pods else "this collection's alert rules"
             yield (
-                "Nobody is notified if the backups stop, unless your Prometheus has this collection's alert rules. "
+                f"Nobody is notified if the backups stop, unless your Prometheus has {rule}. "
                 "Run this playbook again, and enter a heartbeat URL."
             )
         if has_credentials(self.answers.stores[0]) and not self.answers.kit_key:

@@ -112,7 +112,7 @@ def _look_up(kubectl: Kubectl, name: str) -> Any:
 def _iter_plan(context: Context) -> Iterator[str]:
     progress, kubectl = context.journal.get(NamespaceRun), _get_kubectl(context)
     yield f"Plan for {_locate(kubectl)}:"
-    if progress.creates_namespace:
+    if progress.creates_namespace and not progress.needs:
         yield "  - Create the namespace."
     yield f"  - Install the Helm release {progress.release} from the kit: {progress.chart}, its values, and no hooks."
     yield f"  - {plan_steps.describe_restore(context)}"
