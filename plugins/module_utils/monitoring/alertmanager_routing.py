@@ -8,12 +8,12 @@ Source: Alertmanager's documentation, "Configuration", <route> and <matcher>.
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ..base.errors import AlertingError
+from ..base.untrusted import load_json
 from .alertmanager_own import list_integrations
 from .prometheus import parse_duration
 
@@ -82,7 +82,7 @@ def _test_matchers(route: Mapping[str, Any], labels: Mapping[str, str]) -> Itera
             yield _equals(labels.get(name, ""), value, key == "match_re")
     for text in route.get("matchers", []):
         name, operator, value = _MATCHER.findall(text)[0]
-        is_equal = _equals(labels.get(name, ""), json.loads(value, strict=False), "~" in operator)
+        is_equal = _equals(labels.get(name, ""), load_json(value), "~" in operator)
         yield is_equal != operator.startswith("!")
 
 

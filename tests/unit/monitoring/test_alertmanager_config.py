@@ -95,7 +95,7 @@ def test_a_heartbeat_is_repeated_every_minute() -> None:
 
 def test_a_hanging_receiver_is_reported_within_two_minutes() -> None:
     """Two notifications time out. Scrape, evaluation, `for` and group_wait take 10 s each, and a second peer 15 s."""
-    config = build(config={"route": {"receiver": "chat"}})
+    config = build(config={"route": {"routes": [{"receiver": "chat"}]}})
     for route in without_test_routes(config):
         assert 2 * parse_seconds({**config["route"], **route}["group_interval"]) + 4 * 10 + 15 <= 120
 
