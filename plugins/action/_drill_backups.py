@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
+from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
@@ -46,10 +47,11 @@ class ActionModule(Action):
             Drill(Path(settings.records), check_mode=self._task.check_mode).add_backups(backups)
         except (CustodesError, AnsibleError, ValueError) as error:
             # The Vault part reports invalid settings too, and then the drill still writes its record.
-            self._display.warning(
+            Display().warning(
                 f"Cannot read the snapshot stores and vault_rpo for the report: {hide(str(error), given, [])}"
             )
-        return {"changed": False}
+            return {"changed": False}
+        return {"changed": False, "backups": backups}
 
     def _read_index(self, settings: Settings, task_vars: dict[str, Any]) -> int:
         connection = {name: value for name, value in settings.vault_connection.items() if value is not None}

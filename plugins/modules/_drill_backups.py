@@ -44,4 +44,9 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+backups:
+  description: The field C(backups) of the drill record.
+  returned: when the settings are valid
+  type: dict
+  sample: {rpo_objective_seconds: 1800, restore_tests: {2026 Q4: {passed: 91, failed: 1}}}
 """
