@@ -96,6 +96,11 @@ def evaluate(templar: template.Templar, expression: str, **texts: str) -> Any:
     return to_plain(results[0])
 
 
+def read_task_result(result: Any) -> tuple[Any, dict[str, Any]]:
+    """Return the task and the fields of a result that a callback has received."""
+    return (result.task, result.result) if _HAS_TAGS else (result._task, result._result)  # noqa: SLF001
+
+
 @contextmanager
 def without_verbosity() -> Iterator[None]:
     """Turn off what -vvv prints and logs. Each task has its own process, so other tasks keep their output."""
