@@ -129,5 +129,6 @@ def outcome(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> d
         abort_reason = f"the part {part['name']} failed: {reason or 'it missed its objective'}"
     if result.get("stop_reason"):
         abort_reason = f"the part {part['name']} was stopped: {result['stop_reason']}"
-    summary = escape_line(f"{part['name']}: {part['verdict']}{measured} {reason}".strip())
+    details = reason or " ".join(f"Finding: {text}" for text in result.get("findings") or [])
+    summary = escape_line(f"{part['name']}: {part['verdict']}{measured} {details}".strip())
     return {"summary": summary, "abort_reason": abort_reason}

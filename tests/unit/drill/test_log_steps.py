@@ -11,6 +11,7 @@ from datetime import datetime, timezone
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import outcome
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.takeover import Service
@@ -51,4 +52,5 @@ def test_a_rehearsal_finds_an_output_with_few_retries(tmp_path, option, count):
     lossy = Service(lambda *_call: (0, "MainPID=7"), str(tmp_path)).list_lossy_outputs()
     part = running("logs", lambda *_call: {}, {"dry_run": True})
     steps.run(part, Step(Code.LOG_LINE, host="app-1"), {"marker": "m", "lossy_outputs": lossy})
-    assert len(part.result.get("findings", [])) == count
+    shown = outcome({"name": "logs", "verdict": "passed", "measured": None}, part.result, True)
+    assert shown["summary"].count("loki (loki)") == count
