@@ -5,9 +5,11 @@
     phase: check
   register: __dr_drill_checked
 
-- name: Fail if dr_drill_finding_days is not valid
+- name: Fail if dr_drill_finding_days or vault_rpo is not valid
   ansible.builtin.assert:
-    that: dr_drill_finding_days | custodes.security_dr.duration('dr_drill_finding_days', 'd', whole=true) is number
+    that:
+      - vault_rpo | default(1, true) | custodes.security_dr.duration('vault_rpo') is number
+      - dr_drill_finding_days | custodes.security_dr.duration('dr_drill_finding_days', 'd', whole=true) is number
     quiet: true
 
 - name: Take the drill lock, and start the drill record
