@@ -335,7 +335,8 @@ def test_private_variables_are_defined() -> None:
     )
     defined = {*re.findall(r"(__\w+)'?:", text), *re.findall(r"(?:register|_var|results): (__\w+)", text)}
     # __param_target is a label of Prometheus, and __value is a variable of Grafana.
-    assert set(re.findall(r"\b__[a-z]\w+[a-z]\b", text)) - defined - {"__param_target", "__value"} == set()
+    set_elsewhere = {"__param_target", "__value", "__kit_entry_point"}
+    assert set(re.findall(r"\b__[a-z]\w+[a-z]\b", text)) - defined - set_elsewhere == set()
 
 
 def test_each_private_module_of_a_task_has_an_action() -> None:
