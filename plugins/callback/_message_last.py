@@ -13,7 +13,7 @@ short_description: (Internal) End the output of a failed playbook with its messa
 author: the custodes.security_dr authors (@custodes)
 description:
   - Prints Ansible's default output, but moves the message of a failed task below the recap, and omits its other fields.
-  - With C(-v), it changes nothing.
+  - With C(-v), and before ansible-core 2.19, it changes nothing.
   - The file C(ansible.cfg) of a recovery kit enables this plugin.
 extends_documentation_fragment:
   - ansible.builtin.default_callback
@@ -26,7 +26,7 @@ from typing import Any
 from ansible.plugins.callback import default
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_task_result
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import can_read_results
 
 _PROGRAM_OUTPUT = ("stdout", "stderr", "module_stdout", "module_stderr")
 """The cause of a failure such as "non-zero return code" is in these fields."""
@@ -41,24 +41,27 @@ class CallbackModule(default.CallbackModule):  # type: ignore[misc]
     def __init__(self) -> None:
         super().__init__()
         self._hosts_by_message: dict[str, set[str]] = {}
+        self._shortens = can_read_results() and not Display().verbosity
         # An interrupted run has no recap.
         atexit.register(self._show_messages)
 
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
         """Show that a task has failed."""
-        self._shorten(result, is_ignored=ignore_errors)
+        if self._shortens:
+            self._shorten(result, is_ignored=ignore_errors)
         super().v2_runner_on_failed(result, ignore_errors)
 
     def v2_runner_item_on_failed(self, result: Any) -> None:
         """Show that an item of a loop has failed."""
-        task, fields = read_task_result(result)
-        self._shorten(result, is_ignored=task.ignore_unreachable if fields.get("unreachable") else task.ignore_errors)
+        if self._shortens:
+            task, is_unreachable = result.task, result.result.get("unreachable")
+            self._shorten(result, is_ignored=task.ignore_unreachable if is_unreachable else task.ignore_errors)
         super().v2_runner_item_on_failed(result)
 
     def v2_runner_on_unreachable(self, result: Any) -> None:
         """Show that a host is unreachable."""
-        task = read_task_result(result)[0]
-        self._shorten(result, is_ignored=task.ignore_unreachable)
+        if self._shortens:
+            self._shorten(result, is_ignored=result.task.ignore_unreachable)
         super().v2_runner_on_unreachable(result)
 
     def v2_playbook_on_stats(self, stats: Any) -> None:
@@ -69,10 +72,10 @@ class CallbackModule(default.CallbackModule):  # type: ignore[misc]
         self._show_messages()
 
     def _shorten(self, result: Any, *, is_ignored: bool) -> None:
-        task, fields = read_task_result(result)
+        task, fields = result.task, result.result
         # The result of a task with no_log has no message, and stays as it is.
         message = fields.get("msg")
-        if Display().verbosity or not message or not isinstance(message, str):
+        if not message or not isinstance(message, str):
             return
         is_loop_summary = task.loop and "results" in fields
         kept = {name: value for name, value in fields.items() if name.startswith("_") or (name in _KEPT and value)}

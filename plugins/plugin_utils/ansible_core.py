@@ -96,9 +96,9 @@ def evaluate(templar: template.Templar, expression: str, **texts: str) -> Any:
     return to_plain(results[0])
 
 
-def read_task_result(result: Any) -> tuple[Any, dict[str, Any]]:
-    """Return the task and the fields of a result that a callback has received."""
-    return (result.task, result.result) if _HAS_TAGS else (result._task, result._result)  # noqa: SLF001
+def can_read_results() -> bool:
+    """Return whether a callback has public access to the task and the fields of a result."""
+    return _HAS_TAGS
 
 
 @contextmanager

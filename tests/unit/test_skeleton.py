@@ -210,8 +210,6 @@ def test_module_utils_do_not_import_ansible() -> None:
 ALLOWED_UNDERSCORE_MEMBERS = {
     # Ansible's developer guide documents these for the authors of plugins and modules.
     *("_connection", "_diff", "_execute_module", "_task", "_templar"),
-    # Before 2.19, this is the name under which every callback reads the fields of a result.
-    "_result",
     # Nothing else runs a command with the task's become settings on a host that may have no Python.
     "_low_level_execute_command",
     # These belong to Python's named tuples.

@@ -52,7 +52,7 @@ def may_install(context: Context) -> bool:
     """Return whether the operator has agreed to the installation, or has set the purpose of the run instead."""
     answer = context.settings.typed.get(_INSTALL)
     if answer is not None:
-        return answer == "yes"
+        return str(answer) == "yes"
     # The current context may be any cluster, and the values can have secrets.
     is_context_chosen = not context.journal.get(NamespaceRun).lost_context
     return is_context_chosen and context.takes_over is not None
