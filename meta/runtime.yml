@@ -3,6 +3,7 @@ requires_ansible: ">=2.16.0"
 action_groups:
   # A module_defaults block for group/custodes.security_dr.vault gives all of these their connection options.
   vault:
+    - _ca_forecast
     - _vault_mounts_info
     - _vault_standby_votes
     - ca_issue_probe

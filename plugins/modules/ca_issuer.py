@@ -46,6 +46,8 @@ options:
         the C(issuer_ref) of a role still refers to the issuer or to one of its intermediates, or if the token cannot
         read all roles. A root that was renewed with the same key and subject is not revoked, because both roots share
         one CRL. It loses the usage C(issuing-certificates) instead.
+      - Revocation also fails if an intermediate below the issuer can still issue, in any mount or namespace, or if the
+        token cannot read C(sys/mounts). The module warns about other namespaces that it cannot read.
       - In SPIRE, V(prepared) fails while workloads trust the old authority, because SPIRE could no longer revoke it.
         V(active) waits until every agent has renewed its SVID, and then activates the prepared authority.
       - In SPIRE, V(retired) taints the old authority, waits until every agent has renewed its SVID and no workload has
@@ -75,6 +77,12 @@ options:
     type: str
     choices: [rsa, ec]
     default: rsa
+  old_root:
+    description:
+      - PEM certificate of the root to replace in Vault. Defaults to the mount's default issuer, if that is a root.
+      - O(state=prepared) gives the new root its limits, such as name constraints and the path length, or fails.
+    type: str
+    version_added: 1.2.0
   confirm:
     description:
       - Confirms O(state=retired), which cannot be undone.
@@ -170,6 +178,7 @@ def main() -> None:
             "common_name": {"type": "str"},
             "ttl": {"type": "str", "default": "87600h"},
             "key_type": {"type": "str", "choices": ["rsa", "ec"], "default": "rsa"},
+            "old_root": {"type": "str"},
             "confirm": {"type": "bool", "default": False},
             "spire_timeout": {"type": WHOLE_SECONDS, "default": 7200},
             "spire_workloads": {"type": "list", "elements": "str", "default": []},
@@ -194,7 +203,9 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     with open_authority(module) as ca:
         key = name
         if state == "prepared":
-            root = NewRoot(name, options["common_name"] or name, options["ttl"], options["key_type"])
+            root = NewRoot(
+                name, options["common_name"] or name, options["ttl"], options["key_type"], options["old_root"] or ""
+            )
             key, changed = ca.prepare(root, dry_run)
         else:
             changed = ca.activate(name, dry_run) if state == "active" else ca.retire(name, dry_run)

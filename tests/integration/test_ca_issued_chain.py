@@ -9,6 +9,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.forecast import Forecast
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.limits import read_limits
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from integration.run_ansible import Ansible, Result, Task, check_and_apply_twice, task
 from lab import Lab
 from lab.endpoint import TlsServer, connect
@@ -50,6 +57,32 @@ class Mount:
         return self.ansible.run(
             tasks, **login, token=token or self.cluster.root_token, provider="vault_pki", pki_mount=self.path
         )
+
+    def connect(self, token: str = "") -> VaultClient:
+        connection = Connection(self.cluster.addresses[0], ca_cert=str(self.cluster.ca_file))
+        return VaultClient(connection, token or self.cluster.root_token)
+
+    def add_child(self, parent: str, name: str, namespace: str = "") -> str:
+        """Create a mount with one intermediate, which the default issuer of `parent` signs. Return its path."""
+        post, path = self.client.write_data, f"{namespace}{self.path}-{name}"
+        post(f"{namespace}sys/mounts/{self.path}-{name}", data={"type": "pki"})
+        csr = post(f"{path}/intermediate/generate/internal", data={"common_name": name, "key_type": "ec"})["data"][
+            "csr"
+        ]
+        signed = post(
+            f"{parent}/root/sign-intermediate", data={"csr": csr, "ttl": "9h" if parent == self.path else "1h"}
+        )
+        post(f"{path}/intermediate/set-signed", data={"certificate": signed["data"]["certificate"]})
+        post(f"{path}/issuer/default", data={"issuer_name": name})
+        return path
+
+    def forecast(self, token: str = "", **changes: Any) -> str:
+        """Return the warnings of a dry run."""
+        options = {"pki_mount": self.path, "old": "old", "new": "new", "ttl": "999h", "probes": []}
+        options |= {"retire": False, "has_activate_tasks": False}
+        warnings: list[str] = []
+        Forecast(self.connect(token), options | changes, warnings.append).check(dry_run=True)
+        return " ".join(warnings)
 
     def probe(self, root: str) -> Result:
         return self.run(task("ca_issue_probe", role="web", name="a.test", root=f"{self.directory}/{root}.pem"))[0]
@@ -145,3 +178,64 @@ def test_retiring_a_renewed_root_does_not_put_it_on_the_shared_crl(mount: Mount,
     server.stop()
     mount.bind("old")
     assert "issuing-certificates" in mount.probe("new")["msg"]
+
+
+def test_new_root_has_the_limits_of_the_old_root(mount: Mount) -> None:
+    limits = {"permitted_dns_domains": "a.test", "max_path_length": "1"}
+    # Vault sets only the first, and OpenBao at most the second.
+    others = {"excluded_ip_ranges": "10.0.0.0/8", "ext_key_usage_oids": "1.3.6.1.5.5.7.3.1"}
+    old = mount.root("limited", key_type="ec", **limits, **others)["certificate"]
+    mount.write("config/issuers", default="limited")
+    pki = VaultPki(mount.connect().request, mount.path)
+    pki.prepare(NewRoot("new", "new", "1h", "ec"))
+    assert read_limits(pki.issuer("new").certificate) == read_limits(old)
+    with pytest.raises(CaError, match=r"max_path_length=1; permitted_dns_domains=a\.test"):
+        pki.prepare(NewRoot("old", "old", "1h"))
+    with pytest.raises(CaError, match="would be valid for 41 days"):
+        pki.prepare(NewRoot("long", "long", "10y"), dry_run=True)
+
+
+def test_root_is_not_retired_while_another_mount_depends_on_it(mount: Mount) -> None:
+    has_namespaces = mount.connect().status("sys/namespaces/team")[1].get("errors") == []
+    if has_namespaces:
+        mount.client.write_data("sys/namespaces/team")
+    child = mount.add_child(mount.path, "child")
+    grandchild = mount.add_child(child, "grandchild", "team/" if has_namespaces else "")
+    print("NS", has_namespaces)
+    mount.client.write_data(
+        f"{child}/root/rotate/internal", data={"common_name": "x", "issuer_name": "x", "key_type": "ec"}
+    )
+    mount.client.write_data(f"{child}/config/issuers", data={"default": "x"})
+    paths = [f"{child}/issuer/child", f"{grandchild}/issuer/grandchild"]
+    assert ", ".join(paths) in mount.forecast(retire=True, has_activate_tasks=True)
+    mount.root("new")
+    mount.write("config/issuers", default="new")
+    assert ", ".join(paths) in mount.retire_old()["msg"]
+    for path in paths:
+        with pytest.raises(CaError, match=f"depend on it: {path}"):
+            mount.forecast(retire=True)
+        mount.client.write_data(path, data={"usage": "read-only,crl-signing"})
+    assert mount.forecast(retire=True) == ""
+
+
+def test_dry_run_finds_the_refusals_of_later_steps(mount: Mount) -> None:
+    child = mount.add_child(mount.path, "child")
+    mount.client.write_data(f"{child}/roles/web", data={"allow_any_name": True})
+    tokens = {}
+    for right in ("read", "update"):
+        mount.client.sys.create_or_update_acl_policy(
+            right, f'path "{mount.path}/*" {{capabilities = ["read", "list", "{right}"]}}'
+        )
+        tokens[right] = mount.client.auth.token.create(policies=[right])["auth"]["client_token"]
+    cases: dict[str, Any] = {
+        "an intermediate that CN=old signed": {"pki_mount": child, "old": "child"},
+        "would expire before old": {"ttl": "1h"},
+        "has no role typo": {"probes": [{"role": "typo"}]},
+        "child/web does not verify with new": {"probes": [{"role": "web", "mount": child}]},
+        "lacks update on .*/root/rotate": {"token": tokens["read"]},
+        "intermediates failed: .*sys/mounts": {"token": tokens["update"], "retire": True},
+    }
+    for message, options in cases.items():
+        with pytest.raises(CaError, match=message):
+            mount.forecast(**options)
+    assert mount.forecast(tokens["update"], probes=[{"role": "web"}]) == ""

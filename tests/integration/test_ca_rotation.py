@@ -331,6 +331,20 @@ def test_recovery_reissues_once_and_only_if_every_host_is_verified(start_site: C
     assert assert_succeeded(recover.run(**first), site).output.count("changed=0") == 2
 
 
+@pytest.mark.extra
+def test_no_host_trusts_a_root_with_fewer_limits(start_site: Callable[..., VaultSite], tmp_path: Path) -> None:
+    vault = start_site("host-1")
+    assert_succeeded(vault.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2").run("--check"), vault)
+    # The lab's roots have a path length, and Vault's root has none.
+    site = FileCaSite(tmp_path, Authority(tmp_path / "old", "old root"), Authority(tmp_path / "new"), "here")
+    wider = {"ca_rotation_new_file": str(vault.bundle("host-1"))}
+    assert_refused(site.rotate.run(**wider), "limits of CN=old root: max_path_length=0")
+    recover = replace(site.rotate, name=RECOVER)
+    assert_refused(recover.run(**wider, ca_rotation_old_file=""), "limits of CN=old root: max_path_length=0")
+    assert site.roots("here") == ["old root"]
+    site.server.stop()
+
+
 class FileCaSite:
     """Two file-based roots, one server, and the operator's activation and renewal task files."""
 

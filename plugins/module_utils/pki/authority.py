@@ -16,12 +16,14 @@ class NewRoot(NamedTuple):
         common_name: common name of the subject.
         ttl: lifetime as a Vault duration, such as ``87600h``.
         key_type: ``rsa`` or ``ec``.
+        old_root: PEM of the root whose limits to keep. Defaults to the root that signs now.
     """
 
     name: str
     common_name: str
     ttl: str
     key_type: str = "rsa"
+    old_root: str = ""
 
 
 class CertificateAuthority(Protocol):

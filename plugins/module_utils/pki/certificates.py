@@ -81,9 +81,14 @@ def subject_key_id(pem: str, source: str) -> str:
 
 def read_extension(pem: str, kind: type, source: str) -> Any:
     """Return the value of the extension of this class, or None if there is none. Raises CaError."""
+    return next((entry.value for entry in read_extensions(pem, source) if isinstance(entry.value, kind)), None)
+
+
+def read_extensions(pem: str, source: str) -> x509.Extensions:
+    """Return all extensions of a certificate. Raises CaError."""
     certificate = parse_certificate(pem, source)
     try:
-        return next((entry.value for entry in certificate.extensions if isinstance(entry.value, kind)), None)
+        return certificate.extensions
     except Exception as error:
         raise CaError(f"{source} returned a certificate with an invalid extension: {error}.") from error
 

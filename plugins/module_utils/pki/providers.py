@@ -21,6 +21,9 @@ class Module(Protocol):
     def run_command(self, args: Any, *, handle_exceptions: bool) -> tuple[int, str, str]:
         """Run a program on this host."""
 
+    def warn(self, warning: str) -> None:
+        """Show a warning."""
+
     def session(self) -> AbstractContextManager[Any]:
         """Log in to Vault."""
 
@@ -35,10 +38,12 @@ def open_authority(module: Module) -> Iterator[Any]:
     options = module.params
     if options["provider"] == "vault_pki":
         from ..vault.consistency import avoid_standby_reads  # noqa: PLC0415
+        from .dependents import Dependents  # noqa: PLC0415
         from .vault_pki import VaultPki  # noqa: PLC0415
 
         with module.session() as client:
-            yield VaultPki(avoid_standby_reads(client).request, options["pki_mount"])
+            active, mount = avoid_standby_reads(client), options["pki_mount"]
+            yield VaultPki(active.request, mount, Dependents(active, mount, module.warn).require_none)
     elif options["provider"] == "spire":
         from .spire import Spire  # noqa: PLC0415
         from .spire_clients import Clients  # noqa: PLC0415

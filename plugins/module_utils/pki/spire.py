@@ -20,6 +20,7 @@ from ..base.errors import CaError
 from ..base.untrusted import DataError, load_json
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, subject_key_id, to_pem
+from .limits import require_limits
 from .spire_clients import Agent, Clients, Renewals, format_id, format_names, split_address
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
@@ -142,11 +143,17 @@ class Spire:
                 "activated. Prepare an authority, and pass its ID in the name option."
             )
         upstream, current = (slots.get(slot, {}).get(_UPSTREAM) for slot in ("prepared", "active"))
-        if not upstream and authority not in self.bundle():
+        bundle = self.bundle()
+        if not upstream and authority not in bundle:
             raise CaError(
                 f"Cannot activate {authority}: it is not in the bundle, so no agent trusts it. Nothing was changed. "
                 "Check the SPIRE server log."
             )
+        old_root = bundle.get(current or slots.get("active", {}).get("authority_id", ""))
+        new_root = bundle.get(upstream or authority)
+        if old_root and new_root:
+            advice = f"{authority} was not activated, but its root is in SPIRE's bundle. Check the upstream authority."
+            require_limits(old_root[0], new_root[0], advice)
         if not upstream or upstream != current:
             self._wait_for_root(authority, dry_run)
         if dry_run:

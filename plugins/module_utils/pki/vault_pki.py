@@ -17,16 +17,20 @@ from dataclasses import dataclass
 from typing import Any, Optional
 
 from ..base.durations import WHOLE_SECONDS, format_duration
-from ..base.errors import CaError, VaultApiError
+from ..base.errors import CaError, VaultApiError, VaultPermissionError
 from ..base.untrusted import DataError, check_types
 from ..vault.listing import list_entries
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, total_lifetime
+from .limits import Limits, format_limits, read_limits, require_limits
 
 ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 """Key types of a root and their sizes in bits, chosen for a lifetime of years."""
 
 _ISSUING = "issuing-certificates"
+
+_BASIC_LIMITS = {"max_path_length", "permitted_dns_domains"}
+"""The limits that every version of Vault and OpenBao can give a root."""
 
 _FIELDS = {
     **dict.fromkeys(("issuer_id", "issuer_name", "issuer_ref", "key_id", "default", "certificate", "issuing_ca"), str),
@@ -79,9 +83,12 @@ class Issuer:
 
 
 class VaultPki:
-    """The issuers of one PKI mount."""
+    """The issuers of one PKI mount. `check_dependents` is `Dependents.require_none`, which reads the other mounts."""
 
-    def __init__(self, request: Request, mount: str = "pki") -> None:
+    def __init__(
+        self, request: Request, mount: str = "pki", check_dependents: Optional[Callable[[str, str, str], None]] = None
+    ) -> None:
+        self._check_dependents = check_dependents
         self._request = request
         self.mount = mount.strip("/")
 
@@ -141,7 +148,7 @@ class VaultPki:
         A repeated call finds the root by name or ID, so an interrupted rotation can continue. The default issuer does
         not change, even if default_follows_latest_issuer is set, because no host trusts the new root yet.
 
-        Raises CaError if the root with this name is retired, or if its lifetime is shorter than `ttl`.
+        Raises CaError if the root with this name is retired, lacks a limit of the old root, or lasts less than `ttl`.
         """
         requested_seconds, ttl = parse_duration(root.ttl), format_duration(root.ttl, "vault")
         issuers = self.issuers()
@@ -154,10 +161,20 @@ class VaultPki:
                 f"Cannot prepare {root.name} in {self.mount}: this issuer is retired. Nothing was changed. "
                 "Use another name for the new root."
             )
+        old_root = root.old_root or self._find_signing_root(issuers)
         if root_issuer is None:
+            limits = read_limits(old_root) if old_root else {}
+            self._require_parameters(root, limits)
+            self._require_lifetime(root)
             if dry_run:
                 return None, True
-            root_issuer, created = self._generate_root(root), True
+            root_issuer, created = self._generate_root(root, limits), True
+        if old_root:
+            advice = (
+                f"{root.name} {'was created' if created else 'exists'} in {self.mount}, but hosts must not trust it. "
+                "Delete this issuer, and create or import a root with these limits."
+            )
+            require_limits(old_root, root_issuer.certificate, advice)
         lifetime = total_lifetime(root_issuer.certificate, self.mount)
         if lifetime < requested_seconds:
             # The first root of a mount becomes its default issuer.
@@ -171,7 +188,42 @@ class VaultPki:
             )
         return root_issuer.id, created
 
-    def _generate_root(self, root: NewRoot) -> Issuer:
+    def _find_signing_root(self, issuers: list[Issuer]) -> str:
+        default = self.default_issuer_id() if issuers else ""
+        pem = next((issuer.certificate for issuer in issuers if issuer.id == default), "")
+        return pem if is_signed_by(pem, pem) else ""
+
+    def _require_parameters(self, root: NewRoot, limits: Limits) -> None:
+        """Refuse limits that the server's help does not list, because the server ignores unknown parameters."""
+        if limits.keys() <= _BASIC_LIMITS:
+            return
+        try:
+            response = self._request("GET", f"{self.mount}/root/rotate/internal", params="help=1")
+        except (VaultApiError, VaultPermissionError):
+            return  # The check of the created root still finds a missing limit.
+        words = str(response.get("help")).split()
+        unknown = {key: limit for key, limit in limits.items() if key not in words}
+        if unknown:
+            raise CaError(
+                f"Cannot create {root.name}: this server cannot give a root these limits of the old root: "
+                f"{format_limits(unknown)}. Nothing was changed. Create the root with another tool, import it with its "
+                f"key at {self.mount}/issuers/import/bundle, and name the issuer {root.name}."
+            )
+
+    def _require_lifetime(self, root: NewRoot) -> None:
+        try:
+            response = self._request("GET", f"sys/mounts/{self.mount}/tune")
+        except (VaultApiError, VaultPermissionError):
+            return  # The check of the created root still finds a short lifetime.
+        maximum = (response.get("data") or {}).get("max_lease_ttl")
+        if isinstance(maximum, int) and 0 < maximum < parse_duration(root.ttl):
+            raise CaError(
+                f"The root {root.name} would be valid for {maximum // 86400} days, not for {root.ttl}: Vault caps the "
+                "lifetime at the mount's max_lease_ttl. Nothing was changed. Request a shorter lifetime, or run: "
+                f"vault secrets tune -max-lease-ttl={format_duration(root.ttl, 'vault')} {self.mount}"
+            )
+
+    def _generate_root(self, root: NewRoot, limits: Limits) -> Issuer:
         config = self._call("GET", "config/issuers")
         if config.get("default") and config.get("default_follows_latest_issuer"):
             self._call("POST", "config/issuers", _build_default_config(config["default"]))
@@ -183,6 +235,11 @@ class VaultPki:
                 "key_bits": ROOT_KEY_BITS[root.key_type],
             }
         )
+        for key, limit in limits.items():
+            body[key] = limit if isinstance(limit, int) else [str(value) for value in limit]
+        if limits:
+            # Vault would make the common name an alternative name, which the name constraints may not permit.
+            body["exclude_cn_from_sans"] = True
         response = self._call("POST", "root/rotate/internal", body)
         return self.issuer(self._require_field(response, "issuer_id", "root/rotate/internal"))
 
@@ -220,25 +277,20 @@ class VaultPki:
         both roots share, and clients that still trust it and check CRLs would reject every certificate.
 
         Raises:
-            CaError: the issuer is the default, or a role uses it.
+            CaError: the issuer is the default, or a role or an intermediate needs it.
             VaultError: the token may not read all roles.
         """
         issuer, issuers = self.issuer(reference), self.issuers()
         if issuer.is_retired(issuers):
             return False
-        if self.default_issuer_id() == issuer.id:
+        default = self.default_issuer_id()
+        if default == issuer.id:
             raise CaError(
                 f"Issuer {reference} is still the default of {self.mount}, so it was not revoked. "
                 "Activate its successor first."
             )
-        bound_roles = self._find_roles_using(issuer, issuers)
-        if bound_roles:
-            raise CaError(
-                f"Issuer {reference} was not revoked because these roles in {self.mount} still use it: "
-                f"{', '.join(bound_roles)}. Their issuer_ref is this issuer, or an intermediate that it signed. "
-                f"Set another issuer for each role, for example: vault patch {self.mount}/roles/{bound_roles[0]} "
-                "issuer_ref=default"
-            )
+        successor = next((other.certificate for other in issuers if other.id == default), "")
+        self.require_unused(issuer, issuers, successor)
         if dry_run:
             return True
         if issuer.is_renewed(issuers):
@@ -254,6 +306,26 @@ class VaultPki:
                 f"Check the issuer: vault read {self.mount}/issuer/{issuer.id}"
             )
         return True
+
+    def require_unused(self, issuer: Issuer, issuers: list[Issuer], successor: str) -> None:
+        """Raise CaError if a role or an intermediate needs the issuer. `successor` is the new root in PEM, or empty."""
+        reference = issuer.name or issuer.id
+        bound_roles = self._find_roles_using(issuer, issuers)
+        if bound_roles:
+            raise CaError(
+                f"Issuer {reference} was not revoked because these roles in {self.mount} still use it: "
+                f"{', '.join(bound_roles)}. Their issuer_ref is this issuer, or an intermediate that it signed. "
+                f"Set another issuer for each role, for example: vault patch {self.mount}/roles/{bound_roles[0]} "
+                "issuer_ref=default"
+            )
+        if self._check_dependents and not issuer.is_renewed(issuers):
+            self._check_dependents(reference, issuer.certificate, successor)
+
+    def read_chain(self, reference: str) -> list[str]:
+        """Return the certificate of an issuer, followed by its chain. This needs no permission."""
+        path = f"issuer/{reference}/json"
+        data = self._call("GET", path)
+        return [self._require_field(data, "certificate", path), *(data.get("ca_chain") or ())]
 
     def issue(self, name: str, role: str, ttl: str = "") -> list[str]:
         """Issue a test certificate from a role and discard its key.
@@ -288,9 +360,9 @@ class VaultPki:
             )
         references = {reference for entry in affected for reference in (entry.id, entry.name) if reference}
         names = self._list("roles")
-        return [name for name in names if self._read_role(name).get("issuer_ref") in references]
+        return [name for name in names if self.read_role(name).get("issuer_ref") in references]
 
-    def _read_role(self, name: str) -> Mapping[str, Any]:
+    def read_role(self, name: str) -> Mapping[str, Any]:
         """Return a role, or an empty mapping if it does not exist."""
         try:
             return self._call("GET", f"roles/{name}")

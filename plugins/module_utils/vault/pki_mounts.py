@@ -30,9 +30,9 @@ class PkiMounts:
     errors: dict[str, VaultError] = field(default_factory=dict)
 
 
-def find_mounts(survey: Survey, *, has_namespaces: bool = True) -> PkiMounts:
-    """Return the PKI mounts that the token can see. Errors are not raised, but recorded."""
-    found, pending = PkiMounts(), [""]
+def find_mounts(survey: Survey, *, has_namespaces: bool = True, start: str = "") -> PkiMounts:
+    """Return the PKI mounts that the token can see, from the namespace `start` down. Errors are not raised, but recorded."""
+    found, pending = PkiMounts(), [start]
     while pending:
         namespace = pending.pop(0)
         try:

@@ -13,7 +13,7 @@ ca_rotation_common_name: ""
 ca_rotation_ttl: 87600h
 ca_rotation_key_type: rsa
 
-# PEM files on the controller that contain the roots. Only the files provider uses them.
+# PEM files on the controller that contain the roots. The files provider needs them. A recovery reads the limits of the old root.
 ca_rotation_old_file: ""
 ca_rotation_new_file: ""
 

@@ -51,7 +51,7 @@ argument_specs:
         choices: [rsa, ec]
         default: rsa
       ca_rotation_old_file:
-        description: PEM file of the old root on the controller, for the provider V(files).
+        description: PEM file of the old root on the controller, for the provider V(files). In any recovery, the lost root whose limits to require.
         type: str
         default: ""
       ca_rotation_new_file:

@@ -1,24 +1,4 @@
 ---
-- name: Create the directory for the roots
-  custodes.security_dr.safe_directory:
-    path: "{{ __ca_rotation_directory }}"
-    mode: "0700"
-  check_mode: false
-
-# The copy module follows links in this directory. The current directory is exempt, because its writers already control ansible.cfg.
-- name: Check whether another user can change the directory for the roots
-  custodes.security_dr.safe_file_info:
-    paths: ["{{ __ca_rotation_directory }}/new.pem"]
-  register: __ca_rotation_directory_check
-  when: __ca_rotation_directory | normpath | dirname != '.' | custodes.security_dr.controller_path
-
-- name: Fail if another user can change the directory for the roots
-  ansible.builtin.fail:
-    msg: >-
-      Cannot use {{ __ca_rotation_directory }}: another user can write to it or to one of its parent directories. No host was changed.
-      Set ca_rotation_directory to a path that only you can write to.
-  when: __ca_rotation_directory_check is not skipped and __ca_rotation_directory_check.exposed
-
 - name: Write the roots to the directory
   ansible.builtin.copy:
     content: "{{ item.value | trim }}\n"
@@ -71,29 +51,12 @@
     msg: "{{ ca_rotation_old }} and {{ ca_rotation_new }} are the same certificate. No host was changed. Provide two different roots."
   when: __ca_rotation_fingerprints.old | default('') == __ca_rotation_fingerprints.new
 
-- name: Fail if a probe has no CA
+- name: Fail if the new root lacks a limit of the old root
   ansible.builtin.fail:
-    msg: >-
-      An entry of ca_rotation_probes has no role. No host was changed. Add the Vault role, or set url, provisioner and provisioner_password in
-      ca_rotation_step_ca.
-  when:
-    - ca_rotation_probes | rejectattr('role', 'defined') | length > 0
-    - "['url', 'provisioner', 'provisioner_password'] is not subset(ca_rotation_step_ca.keys())"
-
-- name: Group the hosts that must trust the roots
-  ansible.builtin.add_host:
-    name: "{{ item }}"
-    groups: ca_rotation_clients
-  loop: "{{ query('ansible.builtin.inventory_hostnames', ca_rotation_hosts) if ca_rotation_hosts != 'none' else [] }}"
-  changed_when: false
-
-- name: Fail if ca_rotation_hosts matches no host
-  ansible.builtin.assert:
-    that: __ca_rotation_clients | length > 0 or (ca_rotation_hosts == 'none' and ca_rotation_configmaps | length > 0)
-    fail_msg: >-
-      No host in the inventory matches ca_rotation_hosts ({{ ca_rotation_hosts }}). No host was changed. Correct the pattern. If only pods trust the root,
-      set ca_rotation_hosts to none and set ca_rotation_configmaps.
-    quiet: true
+    msg: "{{ __ca_rotation_limit_problem }} No host was changed. Create a root with these limits."
+  vars:
+    __ca_rotation_limit_problem: "{{ __ca_rotation_pem.new | custodes.security_dr._lost_limits(__ca_rotation_pem.old | default('')) | join }}"
+  when: __ca_rotation_limit_problem | length > 0
 
 - name: Find the servers that do not chain to the new root yet
   custodes.security_dr.tls_endpoint_info:

@@ -1,4 +1,9 @@
 ---
+- name: Check the hosts, the files and the probes
+  ansible.builtin.import_tasks: check_options.yml
+  vars:
+    __ca_rotation_task_files: ["{{ ca_rotation_activate_tasks | default('') }}", "{{ ca_rotation_reload_pods_tasks | default('') }}"]
+
 - name: Create the new root in Vault without activating it
   ansible.builtin.include_tasks: prepare_vault_pki.yml
   when: ca_rotation_provider == 'vault_pki'
@@ -17,11 +22,36 @@
       new: "{{ lookup('ansible.builtin.file', __ca_rotation_new_path) | custodes.security_dr.file_text }}"
   when: ca_rotation_provider == 'files'
 
-- name: Report that check mode ends here, because the new root does not exist yet
+- name: Report the steps that check mode skips, because the new root does not exist yet
   ansible.builtin.debug:
-    msg: "{{ ca_rotation_new }} would be created. Check mode cannot run the remaining steps until this root exists."
+    msg: "{{ ca_rotation_new }} would be created. Check mode cannot try the changes to trust stores and to Kubernetes until this root exists."
   when: __ca_rotation_pem.new | length == 0
 
 - name: Check both roots
   ansible.builtin.include_tasks: check_roots.yml
   when: __ca_rotation_pem.new | length > 0
+
+- name: Find the endpoints that the real run could not check
+  when: ansible_check_mode
+  block:
+    - name: Write the old root to the directory
+      ansible.builtin.copy:
+        content: "{{ __ca_rotation_pem.old | trim }}\n"
+        dest: "{{ __ca_rotation_directory }}/old.pem"
+        mode: "0600"
+      check_mode: false
+
+    - name: Connect to every endpoint
+      custodes.security_dr.tls_endpoint_info:
+        endpoints: "{{ ca_rotation_endpoints }}"
+        ca_cert: "{{ __ca_rotation_directory }}/old.pem"
+      register: __ca_rotation_dry_scan
+
+    - name: Fail if an endpoint presents no certificate
+      ansible.builtin.fail:
+        msg: >-
+          Cannot read the certificates of {{ __ca_rotation_unread | map(attribute='name') | join(', ') }}:
+          {{ __ca_rotation_unread | map(attribute='reason') | join(' ') }} Nothing was changed. Fix these servers, or correct ca_rotation_endpoints.
+      vars:
+        __ca_rotation_unread: "{{ __ca_rotation_dry_scan.certificates | rejectattr('serial', 'defined') | list }}"
+      when: __ca_rotation_unread | length > 0

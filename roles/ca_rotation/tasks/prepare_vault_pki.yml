@@ -32,6 +32,16 @@
       set ca_rotation_retire to its name.
     quiet: true
 
+- name: Check that Vault would accept the later steps
+  custodes.security_dr._ca_forecast:
+    pki_mount: "{{ ca_rotation_mount }}"
+    new: "{{ ca_rotation_new }}"
+    probes: "{{ ca_rotation_probes | selectattr('role', 'defined') | list }}"
+    old: "{{ ca_rotation_old }}"
+    ttl: "{{ ca_rotation_ttl }}"
+    retire: "{{ ca_rotation_retire | length > 0 }}"
+    has_activate_tasks: "{{ ca_rotation_activate_tasks | length > 0 }}"
+
 - name: Create the new root
   custodes.security_dr.ca_issuer:
     provider: vault_pki
@@ -40,6 +50,7 @@
     common_name: "{{ ca_rotation_common_name | default(ca_rotation_new, true) }}"
     ttl: "{{ ca_rotation_ttl }}"
     key_type: "{{ ca_rotation_key_type }}"
+    old_root: "{{ __ca_rotation_old_issuer[0].certificate }}"
     state: prepared
   register: __ca_rotation_created
 

@@ -1,4 +1,8 @@
 ---
+- name: Check the limits of the lost root
+  ansible.builtin.include_tasks: check_lost_root.yml
+  when: __ca_rotation_recovering
+
 - name: Add the roots to the ConfigMaps
   ansible.builtin.include_tasks: configmaps.yml
   vars:

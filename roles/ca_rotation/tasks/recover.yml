@@ -60,5 +60,18 @@
       new: "{{ lookup('ansible.builtin.file', __ca_rotation_new_path) | custodes.security_dr.file_text }}"
   when: ca_rotation_provider == 'files'
 
+- name: Check the hosts, the files and the probes
+  ansible.builtin.import_tasks: check_options.yml
+  vars:
+    __ca_rotation_task_files: ["{{ ca_rotation_reload_pods_tasks | default('') }}"]
+
+# The real run distributes the root first, because that is urgent.
+- name: Check that Vault would accept the later steps
+  custodes.security_dr._ca_forecast:
+    pki_mount: "{{ ca_rotation_mount }}"
+    new: "{{ ca_rotation_new }}"
+    probes: "{{ ca_rotation_probes | selectattr('role', 'defined') | list }}"
+  when: ansible_check_mode and ca_rotation_provider == 'vault_pki'
+
 - name: Check the new root
   ansible.builtin.include_tasks: check_roots.yml

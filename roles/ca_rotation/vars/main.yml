@@ -40,8 +40,11 @@ __ca_rotation_unverified_hosts: >-
 __ca_rotation_other_roots: >-
   {{ hostvars[inventory_hostname].trust_store_roots | default([]) | rejectattr('name', 'in', __ca_rotation_root_names)
   | list }}
+# In check mode, Vault does not create the new root.
+__ca_rotation_new_exists: "{{ hostvars['localhost'].__ca_rotation_pem.new | length > 0 }}"
+__ca_rotation_recovering: "{{ 'old' not in hostvars['localhost'].__ca_rotation_pem }}"
 # A recovery does not manage the old root, even if the inventory still sets ca_rotation_old.
-__ca_rotation_root_names: "{{ [ca_rotation_old, ca_rotation_new] if 'old' in hostvars['localhost'].__ca_rotation_pem else [ca_rotation_new] }}"
+__ca_rotation_root_names: "{{ [ca_rotation_new] if __ca_rotation_recovering else [ca_rotation_old, ca_rotation_new] }}"
 # The group does not exist if only pods trust the root.
 __ca_rotation_clients: "{{ groups['ca_rotation_clients'] | default([]) }}"
 __ca_rotation_old_root: {name: "{{ ca_rotation_old }}", content: "{{ __ca_rotation_pem.old }}"}

@@ -50,7 +50,7 @@ class FakePkiMount:
         path = path.removeprefix("pki/")
         if method == "POST":
             self.posts.append((path, json))
-        if path in self.forbidden_paths:
+        if path in self.forbidden_paths or path.startswith("sys/"):
             raise VaultApiError("Permission denied", 403)
         if path == "roles" and not self.roles:
             raise VaultApiError("Not found", 404)
