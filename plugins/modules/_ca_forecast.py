@@ -63,6 +63,11 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+msg:
+  description: The first problem that a later step would have.
+  returned: failure
+  type: str
+  sample: pki has no role web.
 """
 
 from typing import Any

@@ -201,7 +201,6 @@ def test_root_is_not_retired_while_another_mount_depends_on_it(mount: Mount) -> 
         mount.client.write_data("sys/namespaces/team")
     child = mount.add_child(mount.path, "child")
     grandchild = mount.add_child(child, "grandchild", "team/" if has_namespaces else "")
-    print("NS", has_namespaces)
     mount.client.write_data(
         f"{child}/root/rotate/internal", data={"common_name": "x", "issuer_name": "x", "key_type": "ec"}
     )

@@ -78,7 +78,7 @@ def test_roles_refuse_unsafe_input_without_showing_secrets(tmp_path: Path) -> No
     tasks = [
         include("ca_rotation", "prepare", **files),
         include("ca_rotation", "recover", **files, ca_rotation_new="new", ca_rotation_endpoints=[CLOSED]),
-        include("ca_rotation", "check_roots", ca_rotation_directory=str(shared / "rotation")),
+        include("ca_rotation", "check_options", ca_rotation_directory=str(shared / "rotation")),
         include("vault_server", "preflight", **server, vault_server_archive="ftp://user:sesame@127.0.0.1/bao.zip"),
         include(
             "vault_server",

@@ -55,6 +55,7 @@ class Code(Enum):
     HOLD_FAULT = "Hold the fault for dr_drill_logs_outage, except in a rehearsal"
     AWAIT_BACKLOG = "Wait until the primary backend has received the missed lines"
     CHECK_CERT_MANAGER = "Check that cert-manager can renew the certificate"
+    FIND_RENEWAL = "Check that the host has the program that renews the certificate"
     CHECK_ENDPOINTS = "Check that every endpoint has a valid certificate"
     RENEW_WITHOUT_CA = "Check that the renewal fails while the CA is down"
     RENEW = "Renew the certificate"
@@ -186,11 +187,14 @@ def _steps(part: str, settings: Settings, dry_run: bool) -> tuple[list[Step], li
         return [*inject, *lines, Step(Code.HOLD_FAULT)], [roll_back, Step(Code.AWAIT_BACKLOG)]
     if part == "certificates":
         renew, endpoints = settings.certificates_renew, Step(Code.CHECK_ENDPOINTS)
-        checks = [Step(Code.CHECK_CERT_MANAGER)] if "certificate" in renew else []
-        renewal = Step(Code.RENEW) if checks else Step(Code.RENEW, "command", renew["host"], renew.get("become", True))
+        if "certificate" in renew:
+            check, renewal = Step(Code.CHECK_CERT_MANAGER), Step(Code.RENEW)
+        else:
+            renewal = Step(Code.RENEW, "command", renew["host"], renew.get("become", True))
+            check = renewal._replace(code=Code.FIND_RENEWAL, tasks="find_renewal")
         # Some renewal commands delete the certificate or its key before they contact the CA.
         without_ca = [renewal._replace(code=Code.RENEW_WITHOUT_CA), endpoints]
-        return [*checks, *inject, endpoints], [*without_ca, roll_back, renewal, Step(Code.AWAIT_CERTIFICATE)]
+        return [check, *inject, endpoints], [*without_ca, roll_back, renewal, Step(Code.AWAIT_CERTIFICATE)]
     if part == "alerting":
         acknowledge = [Step(Code.AWAIT_ACKNOWLEDGEMENT)] if settings.alerting_acknowledged else []
         return [Step(Code.CHECK_RECEIVER), Step(Code.SEND_ALERT)], [Step(Code.AWAIT_TEST_ALERT), *acknowledge]

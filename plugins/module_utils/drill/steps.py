@@ -85,6 +85,15 @@ def _check_cert_manager(part: RunningPart, _step: Step, _outcome: Json) -> None:
     require_success(_ask_cert_manager(part, part.settings.certificates_renew.get("wait", 30), check_mode=True))
 
 
+def _find_renewal(part: RunningPart, step: Step, outcome: Json) -> None:
+    if outcome.get("rc") == 1 and "cmd" in outcome:
+        raise DrillError(
+            f"The program of dr_drill_certificates_renew is missing or not executable on {step.host}. The CA was not "
+            "stopped. Correct the host or the command."
+        )
+    _check_command("The search for the renewal program", step, outcome, part.settings.certificates_renew)
+
+
 def _renew_without_ca(part: RunningPart, step: Step, outcome: Json) -> None:
     if step.host:
         if not outcome.get("rc"):
@@ -342,6 +351,7 @@ _STEPS: dict[Code, Callable[[RunningPart, Step, Json], Optional[Json]]] = {
     Code.ROLL_BACK: _record_fault,
     Code.ENSURE_ROLLED_BACK: _record_fault,
     Code.CHECK_CERT_MANAGER: _check_cert_manager,
+    Code.FIND_RENEWAL: _find_renewal,
     Code.CHECK_ENDPOINTS: _check_endpoints,
     Code.RENEW_WITHOUT_CA: _renew_without_ca,
     Code.RENEW: _renew,

@@ -31,7 +31,7 @@ class PkiMounts:
 
 
 def find_mounts(survey: Survey, *, has_namespaces: bool = True, start: str = "") -> PkiMounts:
-    """Return the PKI mounts that the token sees from the namespace `start` down. Errors are not raised, but recorded."""
+    """Return the PKI mounts that the token sees in and below `start`. Errors are not raised, but recorded."""
     found, pending = PkiMounts(), [start]
     while pending:
         namespace = pending.pop(0)

@@ -37,8 +37,9 @@ ABSENT = {"arrived": False, "problem": ""}
             "certificates",
             {},
             {},
-            f"{INJECT} CHECK_ENDPOINTS RENEW_WITHOUT_CA CHECK_ENDPOINTS ROLL_BACK RENEW AWAIT_CERTIFICATE",
+            f"FIND_RENEWAL {INJECT} CHECK_ENDPOINTS RENEW_WITHOUT_CA CHECK_ENDPOINTS ROLL_BACK RENEW AWAIT_CERTIFICATE",
         ),
+        ("certificates", DRY, {}, "FIND_RENEWAL CHECK_FAULT CHECK_ENDPOINTS"),
         ("certificates", DRY, CERT_MANAGER, "CHECK_CERT_MANAGER CHECK_FAULT CHECK_ENDPOINTS"),
         ("alerting", {}, {}, "CHECK_RECEIVER SEND_ALERT AWAIT_TEST_ALERT"),
         (
@@ -82,6 +83,7 @@ def test_only_a_part_after_a_fault_waits_for_alerts_to_resolve(name, wait):
         ("logs", Step(Code.LOG_LINE), {"marker": "m"}, {"failed": True, "msg": "Not found."}, "Not found"),
         ("certificates", Step(Code.RENEW_WITHOUT_CA, host="web"), {"rc": 0}, {}, "renewal succeeded"),
         ("certificates", Step(Code.RENEW_WITHOUT_CA, host="web"), {"unreachable": True}, {}, "unreachable"),
+        ("certificates", Step(Code.FIND_RENEWAL, host="web"), {"rc": 1, "cmd": []}, {}, "not executable on web"),
         ("certificates", Step(Code.RENEW, host="web"), {"rc": 3, "stderr": "denied"}, {}, "3: denied"),
         ("alerting", Step(Code.CHECK_RECEIVER), {}, {**ABSENT, "problem": "HTTP 401"}, "HTTP 401"),
         ("alerting", Step(Code.AWAIT_TEST_ALERT), {}, ABSENT, "did not arrive"),
