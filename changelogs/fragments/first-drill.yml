@@ -5,4 +5,5 @@ minor_changes:
   - dr_drill - a recovery kit signs the records with its own key unless ``dr_drill_signature`` is set, and ``verify-drill-records.yml`` verifies them.
   - dr_drill - only a part that stops something needs the confirmation and the window. The operator defaults to the user.
 bugfixes:
+  - dr_drill - ``--check`` fails if a part fails.
   - dr_drill - the final error no longer repeats the open findings of earlier drills as its cause.

@@ -15,11 +15,12 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
 
     Args:
         outcome: the results of the tasks that wrote the ``record``, the ``signatures`` and the ``report``, and the
-            ``summaries`` of this run's parts by name.
+            ``summaries`` of this run's parts by name. Check mode has only the reason of the ``last_failure``.
     """
     has_heartbeat = settings.mode in settings.heartbeats
     if check_mode:
-        return {"summary": ["Check mode writes no record."], "ping": has_heartbeat, "passed": True, "failure": ""}
+        summary, failure = ["Check mode writes no record."], outcome.get("last_failure", "")
+        return {"summary": summary, "ping": has_heartbeat, "passed": not failure, "failure": failure}
     record, file = outcome["record"]["record"], outcome["record"]["record_file"]
     passed = record["verdict"] == PASSED
     note = [] if settings.mode == "drill" else ["This rehearsal has checked only the prerequisites of each part."]

@@ -26,6 +26,9 @@ _BACKOFF_FACTOR = 3
 
 def _find_line(part: RunningPart, step: Step, outcome: Json) -> None:
     settings, progress = part.settings, part.progress
+    if outcome.get("changed") and "marker" not in outcome:
+        # In check mode, the host responds without logging a line.
+        return
     if "marker" not in outcome:
         raise DrillError(
             f"Cannot log a line on {step.host}: the host is unreachable. Repair the host, or remove it from "
@@ -52,7 +55,7 @@ def _find_line(part: RunningPart, step: Step, outcome: Json) -> None:
 def _hold_fault(part: RunningPart, _step: Step, _outcome: Json) -> None:
     settings, progress = part.settings, part.progress
     # The timer starts after the first step of the part.
-    elapsed = part.clock() - min(progress.done.values())
+    elapsed = part.clock() - min(progress.done.values(), default=part.clock())
     available = max(0, settings.rollback_after - _ROLLBACK_SECONDS - elapsed)
     seconds = min(settings.logs_outage, available)
     if seconds < settings.logs_outage:

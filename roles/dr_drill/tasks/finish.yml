@@ -50,6 +50,7 @@
       record: "{{ __dr_drill_record }}"
       signatures: "{{ __dr_drill_signed }}"
       report: "{{ __dr_drill_report_result }}"
+      last_failure: "{{ __dr_drill_last_failure.result.failure_reason | default('') }}"
       summaries: "{{ __dr_drill_summaries | default({}) }}"
   register: __dr_drill_conclusion
 

@@ -30,6 +30,7 @@
       custodes.security_dr.drill_part:
         failed_task: "{{ ansible_failed_result }}"
       run_once: true # noqa: run-once[task]
+      register: __dr_drill_last_failure
 
   always:
     - name: Decide how to clean up after the drill part

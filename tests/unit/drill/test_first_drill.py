@@ -114,3 +114,7 @@ def test_an_abort_names_only_its_own_cause():
     outcome = {"record": {"record": record, "record_file": "r"}, "signatures": {}, "report": {}, "summaries": {}}
     failure = conclude(settings(), outcome, check_mode=False)["failure"]
     assert failure == "The drill was aborted and has not passed. Reason: the window ended. The record is r."
+
+
+def test_check_mode_fails_if_a_part_has_failed():
+    assert conclude(settings(), {"last_failure": "No snapshot."}, check_mode=True)["failure"] == "No snapshot."
