@@ -97,11 +97,6 @@ def modules() -> str:
     return "| module | |\n| --- | --- |\n" + "".join(rows)
 
 
-def building_blocks() -> str:
-    """Return the names of the other public modules."""
-    return ", ".join(f"`{name}`" for name in list_modules(building_blocks=True)) + "\n"
-
-
 def roles() -> str:
     """Return the list of the roles with the descriptions that Galaxy shows."""
     rows = ["| role | |", "| --- | --- |"]
@@ -206,7 +201,6 @@ def regenerate(path: Path) -> str:
         table.__name__: table
         for table in (modules, roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names)
     }
-    generators["building_blocks"] = building_blocks
     generators["options"] = lambda: options(path.parent.name)
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
