@@ -106,6 +106,7 @@ def _copy_pages(pages: Path) -> None:
         if (
             name.parts[0] in ("docs", "manifests", "playbooks")
             or name.match("roles/*/README.md")
+            or name.match("roles/*/meta/argument_specs.yml")
             or str(name) in TOP_LEVEL_PAGES
         ):
             (pages / name).parent.mkdir(parents=True, exist_ok=True)

@@ -1,5 +1,5 @@
 ---
-# The defaults from __vault_snapshot_plan follow vault_rpo, if it is set. README.md has their values without it.
+# The defaults from __vault_snapshot_plan follow vault_rpo, if it is set. meta/argument_specs.yml has their values without it.
 
 # To back up several clusters from one host, run the role once for each cluster, with its own name.
 vault_snapshot_name: ""
