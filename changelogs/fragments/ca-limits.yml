@@ -5,6 +5,7 @@ security_fixes:
 minor_changes:
   - ca_issuer - the option ``old_root`` gives a new root the limits of a lost root.
 bugfixes:
-  - ca_issuer - a root is not retired while an intermediate below it can issue in any mount. The token now needs ``read`` on ``sys/mounts`` for a retirement.
+  - ca_issuer - a root is not retired while an intermediate below it can issue in any mount.
+    Without ``read`` on ``sys/mounts``, it warns that it cannot search the other mounts.
   - rotate_root_ca - ``--check`` finds an intermediate in place of the old root, a wrong lifetime, missing permissions, roles and task files,
     unreachable hosts and endpoints, and a retirement that would be refused.

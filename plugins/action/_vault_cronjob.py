@@ -68,6 +68,7 @@ def _read_back(options: Mapping[str, Any], snapshot: str) -> str:
         store.list_snapshots()
     except StoreError as error:
         return hide(f"The controller cannot read it back. {error}", options, [])
+    # Not through base/: the directory is new and private.
     with tempfile.TemporaryDirectory(prefix="custodes-") as directory:
         fetch([store], snapshot, Path(directory), 1, datetime.now(timezone.utc))
     return f"The controller has read it back from {store.label}, and verified it."

@@ -39,7 +39,7 @@ options:
     required: true
   objective:
     description: Time limit for the receivers, from the objective of the drill.
-    type: int
+    type: raw
     required: true
 """
 
@@ -67,6 +67,7 @@ receivers:
 
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_delivery import DeliveryTest
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
@@ -76,7 +77,7 @@ SPEC = {
     "url": {"type": "str", "required": True},
     "labels": {"type": "dict", "required": True},
     "annotations": {"type": "dict", "required": True},
-    "objective": {"type": "int", "required": True},
+    "objective": {"type": WHOLE_SECONDS, "required": True},
 }
 
 

@@ -232,9 +232,9 @@ def test_dry_run_finds_the_refusals_of_later_steps(mount: Mount) -> None:
         "has no role typo": {"probes": [{"role": "typo"}]},
         "child/web does not verify with new": {"probes": [{"role": "web", "mount": child}]},
         "lacks update on .*/root/rotate": {"token": tokens["read"]},
-        "intermediates failed: .*sys/mounts": {"token": tokens["update"], "retire": True},
     }
     for message, options in cases.items():
         with pytest.raises(CaError, match=message):
             mount.forecast(**options)
     assert mount.forecast(tokens["update"], probes=[{"role": "web"}]) == ""
+    assert "intermediates is incomplete" in mount.forecast(tokens["update"], retire=True)

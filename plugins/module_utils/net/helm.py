@@ -79,7 +79,7 @@ def install(kubectl: Kubectl, name: str, chart: Mapping[str, Any], values: Any, 
     if creates_namespace:
         command.append("--create-namespace")
     failure = f"'helm upgrade --install {name}' failed in the namespace {kubectl.namespace}"
-    # The chart's own values can have secrets, too. This file has no name, so not even a kill leaves it behind.
+    # Not through base/: the chart's values can have secrets, and not even a kill leaves this nameless file behind.
     with tempfile.TemporaryFile() as archive:
         _pack(chart, archive)
         try:

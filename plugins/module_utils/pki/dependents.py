@@ -72,12 +72,11 @@ class Dependents:
             own = find_mounts(self._survey, start=self._namespace)
             paths, errors = paths + own.paths, errors | own.errors
         for namespace, error in errors.items():
-            # A token of one namespace cannot get access to the others.
-            is_own_unread = namespace == self._namespace and self._mount not in paths
-            if is_own_unread or not isinstance(error, VaultPermissionError):
+            # A token may be limited to the root's own mount, or to one namespace.
+            if not isinstance(error, VaultPermissionError):
                 raise error
             self._warn(f"The search for intermediates is incomplete in and below the namespace /{namespace}: {error}")
-        return paths
+        return list(dict.fromkeys([*paths, self._mount]))
 
     def _read_issuers(self, mount: str) -> list[_Issuer]:
         issuers = []

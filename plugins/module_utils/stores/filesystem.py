@@ -19,7 +19,7 @@ from typing import IO, Any
 
 from ..base.errors import InvalidResponseError, RefusedError, StoreError
 from ..base.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
-from ..base.paths import make_directory, remove_file
+from ..base.paths import make_directory, remove_empty_directory, remove_file
 from ..snapshot.manifest import Manifest, read_manifest
 from ..snapshot.names import is_date_folder, taken_at
 from .base import (
@@ -209,7 +209,7 @@ class FilesystemStore:
         # As in a bucket, a folder disappears with its last file.
         with suppress(OSError):
             while name := os.path.dirname(name):
-                (self._directory / name).rmdir()
+                remove_empty_directory(self._directory / name)
 
     def list_locks(self) -> list[str]:
         try:

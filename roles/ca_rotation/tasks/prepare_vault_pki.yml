@@ -35,9 +35,9 @@
 - name: Check that Vault would accept the later steps
   custodes.security_dr._ca_forecast:
     pki_mount: "{{ ca_rotation_mount }}"
-    new: "{{ ca_rotation_new }}"
+    new: "{{ ca_rotation_new | default(omit, true) }}"
     probes: "{{ ca_rotation_probes | selectattr('role', 'defined') | list }}"
-    old: "{{ ca_rotation_old }}"
+    old: "{{ ca_rotation_old | default(omit, true) }}"
     ttl: "{{ ca_rotation_ttl }}"
     retire: "{{ ca_rotation_retire | length > 0 }}"
     has_activate_tasks: "{{ ca_rotation_activate_tasks | length > 0 }}"

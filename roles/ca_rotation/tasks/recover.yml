@@ -69,7 +69,7 @@
 - name: Check that Vault would accept the later steps
   custodes.security_dr._ca_forecast:
     pki_mount: "{{ ca_rotation_mount }}"
-    new: "{{ ca_rotation_new }}"
+    new: "{{ ca_rotation_new | default(omit, true) }}"
     probes: "{{ ca_rotation_probes | selectattr('role', 'defined') | list }}"
   when: ansible_check_mode and ca_rotation_provider == 'vault_pki'
 

@@ -4,7 +4,7 @@
 dr_drill_parts: [vault, logs, certificates, alerting, host_detection, monitoring]
 # The mode "rehearsal" stops nothing and only checks that a drill is possible. The mode "drill" stops services and measures the recovery.
 # The default is rehearsal, except for dr-drill.yml of a recovery kit.
-dr_drill_mode: "{{ __dr_drill_default_mode }}"
+dr_drill_mode: "{{ __dr_drill_mode_default }}"
 dr_drill_operator: ""
 dr_drill_reason: ""
 dr_drill_approver: ""

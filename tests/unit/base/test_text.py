@@ -50,7 +50,9 @@ def test_every_field_of_the_drill_report_is_escaped() -> None:
     name, record = sample_records(1)[0]
     finding = {"id": "F-1", "part": "logs", "text": "t", "owner": "o", "due": "2027-01-01", "status": "open"}
     record = {**record, "parts": record["parts"][:1], "findings": [finding], "abort_reason": "r"}
-    original = render_markdown([(name, record)], ["p"], "2026-12-01")
+    # A changed name makes the part unknown, which adds a row to the parts that were not drilled.
+    renamed = {**record, "parts": [{**record["parts"][0], "name": "other"}]}
+    original = render_markdown([(name, renamed)], ["p"], "2026-12-01")
     for hostile in poison(record):
         assert_inert(render_markdown([(name, hostile)], [HOSTILE], "2026-12-01"), original)
 

@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import jinja2
 import pytest
 import yaml
 from ansible.module_utils.basic import AnsibleModule
@@ -118,6 +119,8 @@ class TestRole:
                 assert isinstance(written, str), f"With hash_behaviour=merge, {{}} cannot turn {name} off."
             if defaults.get(name) == f"{{{{ __{name}_default }}}}":
                 defaults[name] = load(role / "vars" / "main.yml")[f"__{name}_default"]
+                if isinstance(defaults[name], str):
+                    defaults[name] = jinja2.Template(defaults[name]).render()
             if "default" in option:
                 assert defaults[name] == option["default"], name
 
