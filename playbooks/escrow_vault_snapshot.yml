@@ -65,6 +65,13 @@
         var: __vault_escrow_snapshot.rejected
       when: __vault_escrow_snapshot.rejected | length > 0
 
+    - name: Fail if the host of the sandbox lacks a package
+      ansible.builtin.fail:
+        msg: "No isolated node was started: {{ hostvars[__vault_sandbox.host].__vault_sandbox_equipment.problem }}"
+      when:
+        - __vault_sandbox.host is defined and not ansible_check_mode
+        - hostvars[__vault_sandbox.host].__vault_sandbox_equipment.problem | default('') is truthy
+
     - name: Ask for the recovery key shares
       custodes.security_dr.secret_prompt:
         prompt: Enter the recovery key shares of the source cluster, separated by spaces, or paste the output of operator init

@@ -36,4 +36,5 @@
       custodes.security_dr._vault_sandbox:
         step: equip
       become: true
-      when: inventory_hostname == __vault_sandbox.host | default('') and not ansible_check_mode
+      register: __vault_sandbox_equipment
+      when: inventory_hostname == __vault_sandbox.host | default('')

@@ -78,7 +78,9 @@ class ActionModule(Action):
                 variables.pop("vault_binary", None)
             recovery, node = _read_recovery(variables), _read_node(variables.get("vault_secrets_node", {}))
             lender = Lender.find(task_vars or {})
-            if not host:
+            if host:
+                _require_equipment((task_vars or {})["hostvars"][host])
+            else:
                 node = lender.lend(stack, node) if lender else node
                 _require_program(node)
                 node = _ask_seal_secret(node)
@@ -126,6 +128,11 @@ class ActionModule(Action):
         files = [str(file) for file in report.write_files(record, directory)]
         Display().display(f"Page: {files[0]}\nJSON: {files[1]}")
         return files
+
+
+def _require_equipment(host_variables: Mapping[str, Any]) -> None:
+    if problem := to_plain(host_variables.get("__vault_sandbox_equipment", {}).get("problem")):
+        raise ConfigError(f"No isolated node was started: {problem}")
 
 
 def _build_request(

@@ -96,23 +96,28 @@ class ActionModule(Action):
         return {"host": place.host.name, "secrets_directory": SECRETS_DIRECTORY}
 
     def _equip(self) -> Result:
-        channel = self._open_channel()
-        bundle = _download_cryptography(to_plain(self._variables[_SURVEY]["python"]))
+        """A ``problem`` stops only the runs that need cryptography. Most restores of a secret work without it."""
+        channel, python = self._open_channel(), to_plain(self._variables[_SURVEY]["python"])
+        missing = _list_missing(python)
+        lack = f"{channel.host.name} lacks the Python package cryptography."
+        if self._task.check_mode:
+            return {"problem": f"{lack} Run this once without --check, which installs it." if missing else ""}
+        bundle, problem = {}, ""
+        try:
+            bundle = {"wheels": wheels.download(missing, python)} if missing else {}
+        except FileError as error:
+            problem = escape_line(f"{lack} {str(error).rstrip('.')}. {wheels.advise_download(missing, python)}")
+            Display().warning(problem)
         with uploaded(self._connection, channel.host.name, bundle) as uploads:
-            return channel.run("equip", uploads)
+            return {**channel.run("equip", uploads), "problem": problem}
 
     def _open_channel(self) -> Channel:
         name = to_plain(self._variables["inventory_hostname"])
         return Channel.open(self._low_level_execute_command, self._variables, name)
 
 
-def _download_cryptography(python: Python) -> dict[str, str]:
-    """Backups do not need this package, so most agents lack it. Most restores of a secret also work without it."""
+def _list_missing(python: Python) -> list[str]:
+    """Backups do not need cryptography, so most agents lack it."""
     if "cryptography" in python["packages"]:
-        return {}
-    missing = [pin for pin in wheels.list_missing(python, needs_optional=True) if pin.startswith(_CRYPTOGRAPHY)]
-    try:
-        return {"wheels": wheels.download(missing, python)}
-    except FileError as error:
-        Display().warning(str(error))
-        return {}
+        return []
+    return [pin for pin in wheels.list_missing(python, needs_optional=True) if pin.startswith(_CRYPTOGRAPHY)]

@@ -109,6 +109,18 @@ def download(requirements: Sequence[str], python: Python) -> str:
     return _download(requirements, target)
 
 
+def advise_download(requirements: Sequence[str], python: Python) -> str:
+    """Return the steps that let `download` succeed on a controller without a package index."""
+    platforms = _list_platforms(python["glibc"])
+    target = " ".join(f"--platform={name}_{python['machine']}" for name in (platforms[0], platforms[-1]))
+    pins = " ".join(requirement.split()[0] for requirement in requirements)
+    return (
+        "On a machine with a package index, run `pip download -d wheels --no-deps --only-binary=:all: "
+        f"--python-version={python['version']} {target} {pins}`. Copy that directory to the controller, which needs "
+        "pip. Then run this again with PIP_NO_INDEX=1, and with the directory's full path in PIP_FIND_LINKS."
+    )
+
+
 def download_pure(version: str, directory: str = "") -> str:
     """Like `download`, for any machine with this version of Python. A `directory` of wheels replaces the index."""
     python = cast(Python, {"version": f"{version}.0", "machine": "", "packages": {}})

@@ -29,6 +29,8 @@ from .playbook import ROOT, Run, ansible_playbook
 from .processes import LabError, spawn, wait_for
 from .sites import BUCKET, KIT_PASSWORD, check, select_server
 
+_OPTIONAL_LOCK = ROOT / "roles/vault_snapshot/files/optional.lock"
+"""Pins cryptography, which a proof on a node needs."""
 DOMAIN = "vault.test"
 NEW_HOSTS = "new-hosts"
 RECOVER = ("-i", NEW_HOSTS, "recover-vault.yml")
@@ -257,7 +259,7 @@ class World:
             "ANSIBLE_SSH_ARGS": f"-F {self.ssh_config}",
             # This directory simulates the controller's package index.
             "PIP_NO_INDEX": "1",
-            "PIP_FIND_LINKS": str(wheels()),
+            "PIP_FIND_LINKS": f"{wheels()} {wheels(_OPTIONAL_LOCK)}",
         }
         (self.home / ".ansible.cfg").write_text("[defaults]\ninternal_poll_interval = 0.01\n")
 

@@ -81,8 +81,8 @@ def _prove_snapshot(host: SandboxHost, options: Options) -> Options:
 def _prove_recovery(host: SandboxHost, options: Options) -> Options:
     if CRYPTOGRAPHY_IMPORT_ERROR:
         raise RestoredNodeError(
-            f"Cannot check the key shares: {INTERPRETER} lacks the package cryptography. Nothing was started. Install "
-            "it, or run this without --check on a controller that can download it."
+            f"Cannot import cryptography with {INTERPRETER}: {CRYPTOGRAPHY_IMPORT_ERROR}. Nothing was started. "
+            "Remove that virtual environment, and run protect_vault to install it again."
         )
     given = options["request"]
     recovery = Settings(**given["recovery"])
