@@ -25,6 +25,7 @@ from . import (
     s3,
     snippet,
     takeover,
+    variables,
 )
 from .formats import PARSERS_FILE
 from .inputs import UNIT
@@ -127,6 +128,7 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
     installed = defaults.read_installed(params, root) if is_on_host else ""
     options, position_warnings = rotation.keep_positions(options, installed)
     own = options["snippet"] or {}
+    sections = fluent_bit.build_sections(options)
     warnings = [
         *preflight.warnings(options["outputs"]),
         *duplicate_warnings,
@@ -135,16 +137,18 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
         *s3.warnings(options["s3"]),
         *type_warnings,
         *origin.warnings(own),
-        *snippet.warnings(own, fluent_bit.build_sections(options)["inputs"]),
+        *snippet.warnings(own, sections["inputs"]),
         *preflight.proxy_warnings(secrets),
     ]
+    if not is_on_host:
+        warnings += variables.warn_of_unknown(sections, [*secrets, *_build_placeholders(options)])
     return option_types.Converted(options, warnings)
 
 
 def _build_placeholders(options: Mapping[str, Any]) -> dict[str, str]:
     """Return the environment with which a manifest is validated. Only the pods have the real secrets."""
-    variables = [*_list_token_variables(options), *snippet.list_variables(options["snippet"] or {}), "NODE_NAME"]
-    return dict.fromkeys(variables, "x")
+    names = [*_list_token_variables(options), *snippet.list_variables(options["snippet"] or {}), "NODE_NAME"]
+    return dict.fromkeys(names, "x")
 
 
 def _fill_in(params: Mapping[str, Any], default: defaults.Defaults) -> dict[str, Any]:

@@ -10,7 +10,7 @@ only afterward. Sources: flb_env.c and flb_config_map.c.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Optional
 
 BUILTIN_VARIABLES = ("HOSTNAME",)
@@ -40,6 +40,18 @@ def find_problems(sections: Mapping[str, Any], environment: Optional[Mapping[str
             if environment is not None and name not in BUILTIN_VARIABLES:
                 problems += _check_secret(name, environment.get(name, ""), alias, separators)
     return list(dict.fromkeys(problems))
+
+
+def warn_of_unknown(sections: Mapping[str, Any], provided: Collection[str]) -> Iterator[str]:
+    """Yield a warning for each other variable in a manifest. It is no error, because the pods may set the variable."""
+    for _kind, alias, option, text in _list_values(sections):
+        for name in _VARIABLE.findall(text):
+            if name not in provided and name not in BUILTIN_VARIABLES:
+                yield (
+                    f"The {alias} section's {option} contains ${{{name}}}. Fluent Bit replaces that part with a "
+                    "variable of the pod, or with nothing, and has no way to escape it. Check that the pods set "
+                    f"{name}, or choose a value without ${{."
+                )
 
 
 def _list_values(sections: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:

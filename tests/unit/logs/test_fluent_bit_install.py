@@ -317,6 +317,15 @@ def test_the_configuration_is_not_validated_if_fluent_bit_is_missing(host: Host)
     assert (result["changed"], result["validated"]) == (True, False)
 
 
+@pytest.mark.parametrize(("name", "count"), [("HOME", 1), ("TEAM", 0), ("PW", 0), ("NODE_NAME", 0), ("HOSTNAME", 0)])
+def test_manifest_warns_of_a_variable_that_is_not_provided(host: Host, name: str, count: int) -> None:
+    user = f"a${{{name}}}b"
+    output = {"type": "opensearch", "host": "10.0.0.2", "port": 9200, "index": "logs", "user": user, "token_env": "PW"}
+    result = host.configure(unit=None, manifest="/out.yaml", secrets={"TEAM": "blue"}, secondary=output)
+    assert user in result["config_map"]
+    assert sum(f"http_user contains ${{{name}}}" in warning for warning in result["warnings"]) == count
+
+
 def test_only_the_manifest_is_written(host: Host, tmp_path: Path) -> None:
     manifest = "/out.yaml"
     options: dict[str, Any] = {"unit": None, "manifest": manifest, "secrets": {}}
