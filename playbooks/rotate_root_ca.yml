@@ -40,6 +40,19 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: preflight
 
+- name: Check the hosts before the new root is created
+  hosts: ca_rotation_clients
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: true
+  any_errors_fatal: true
+  tasks:
+    - name: Check that the trust_store role can verify the roots
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: require_openssl
+      when: ca_rotation_trust_role == 'custodes.security_dr.trust_store'
+
 - name: Step 2 - Prepare the new root, and publish both roots in Kubernetes
   hosts: localhost
   strategy: ansible.builtin.linear
@@ -63,7 +76,7 @@
   hosts: ca_rotation_clients
   strategy: ansible.builtin.linear
   become: true
-  gather_facts: true
+  gather_facts: false
   any_errors_fatal: true
   tasks:
     - name: Add both roots to the trust store

@@ -8,4 +8,4 @@ bugfixes:
   - ca_issuer - a root is not retired while an intermediate below it can issue in any mount.
     Without ``read`` on ``sys/mounts``, it warns that it cannot search the other mounts.
   - rotate_root_ca - ``--check`` finds an intermediate in place of the old root, a wrong lifetime, missing permissions, roles and task files,
-    unreachable hosts and endpoints, and a retirement that would be refused.
+    unreachable hosts and endpoints, a missing ``openssl``, a probe name that its role does not allow, and a retirement that would be refused.

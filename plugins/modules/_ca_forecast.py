@@ -40,7 +40,7 @@ options:
     type: str
     default: 87600h
   probes:
-    description: The C(role) and C(mount) of each test certificate.
+    description: The C(role), C(mount) and C(name) of each test certificate.
     type: list
     elements: dict
     default: []

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError, VaultApiError
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.forecast import Forecast
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.limits import read_limits
@@ -238,3 +238,24 @@ def test_dry_run_finds_the_refusals_of_later_steps(mount: Mount) -> None:
             mount.forecast(**options)
     assert mount.forecast(tokens["update"], probes=[{"role": "web"}]) == ""
     assert "intermediates is incomplete" in mount.forecast(tokens["update"], retire=True)
+
+
+def test_dry_run_refuses_the_same_names_as_the_role(mount: Mount) -> None:
+    names = ("probe.example.com", "vault.test", "A.b.vault.test", "xvault.test", "*.vault.test", "web.a.x", "localhost")
+    pki = VaultPki(mount.connect().request, mount.path)
+    for options in (
+        {"allow_subdomains": True},
+        {"allow_bare_domains": True, "allow_localhost": False},
+        {"allow_glob_domains": True},
+        {"allow_any_name": True, "allow_wildcard_certificates": False},
+    ):
+        mount.write("roles/narrow", allowed_domains="vault.test,w*.x", key_type="ec", ttl="1h", **options)
+        for name in names:
+            probes = [{"role": "narrow", "name": name}]
+            try:
+                pki.issue(name, "narrow")
+            except (CaError, VaultApiError):
+                with pytest.raises(CaError, match="narrow does not allow the name"):
+                    mount.forecast(probes=probes)
+            else:
+                assert mount.forecast(probes=probes) == ""

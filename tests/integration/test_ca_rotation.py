@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -196,6 +197,18 @@ def test_a_root_is_rotated(start_site: Callable[..., VaultSite]) -> None:
     assert "chain:" not in endpoint_scan
     assert site.pki.issuer("root-1").revoked
     assert (site.issuers(), site.roots("host-1")) == (["root-2"], ["root-2"])
+
+
+@pytest.mark.extra
+def test_no_root_is_created_if_a_host_lacks_openssl(start_site: Callable[..., VaultSite], tmp_path: Path) -> None:
+    site = start_site("host-1")
+    python = tmp_path / "python"
+    python.write_text(f'#!/bin/sh\nPATH={tmp_path} exec {sys.executable} "$@"\n')
+    python.chmod(0o700)
+    rotate = site.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2")
+    for arguments in (["--check"], []):
+        assert_refused(rotate.run(*arguments, ansible_python_interpreter=str(python)), "Cannot run openssl on host-1")
+    assert [issuer.name for issuer in site.pki.issuers()] == ["root-1"]
 
 
 @pytest.mark.extra

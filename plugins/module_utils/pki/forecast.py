@@ -13,6 +13,7 @@ from ..base.errors import CaError, VaultPermissionError
 from ..vault.client import VaultClient
 from .certificates import parse_certificate
 from .dependents import Dependents, find_below
+from .role_names import refuses_name
 from .vault_pki import Issuer, VaultPki, parse_duration
 
 
@@ -46,7 +47,7 @@ class Forecast:
             self._check_retirement()
             # The real run goes on, because the operator needs the new root to replace an intermediate.
             for probe in self._options["probes"] if dry_run else ():
-                self._check_probe(probe.get("mount") or self._pki.mount, probe["role"])
+                self._check_probe(probe.get("mount") or self._pki.mount, probe["role"], str(probe.get("name", "")))
         except CaError as error:
             if self._is_active or not has_tasks:
                 raise
@@ -84,7 +85,7 @@ class Forecast:
         else:
             self._require_permission(f"{self._pki.mount}/issuer/{old.id}/revoke")
 
-    def _check_probe(self, mount: str, name: str) -> None:
+    def _check_probe(self, mount: str, name: str, common_name: str) -> None:
         pki = VaultPki(self._client.request, mount)
         self._require_permission(f"{pki.mount}/issue/{name}")
         try:
@@ -94,6 +95,12 @@ class Forecast:
             return
         if not role:
             raise CaError(f"{pki.mount} has no role {name}. Nothing was changed. Correct ca_rotation_probes.")
+        if refuses_name(role, common_name):
+            domains = ", ".join(role.get("allowed_domains") or ()) or "none"
+            raise CaError(
+                f"The role {pki.mount}/{name} does not allow the name {common_name} (allowed_domains: {domains}). "
+                "Nothing was changed. Correct the name in ca_rotation_probes, or the role's allow_* options."
+            )
         reference = role.get("issuer_ref") or "default"
         if pki.mount == self._pki.mount and reference in ("default", self._options["new"]):
             return

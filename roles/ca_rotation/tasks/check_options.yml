@@ -29,12 +29,8 @@
     - ca_rotation_probes | rejectattr('role', 'defined') | length > 0
     - "['url', 'provisioner', 'provisioner_password'] is not subset(ca_rotation_step_ca.keys())"
 
-- name: Group the hosts that must trust the roots
-  ansible.builtin.add_host:
-    name: "{{ item }}"
-    groups: ca_rotation_clients
-  loop: "{{ query('ansible.builtin.inventory_hostnames', ca_rotation_hosts) if ca_rotation_hosts != 'none' else [] }}"
-  changed_when: false
+- name: Select the hosts
+  ansible.builtin.import_tasks: group_hosts.yml
 
 - name: Fail if ca_rotation_hosts matches no host
   ansible.builtin.assert:

@@ -25,3 +25,10 @@
       ca_rotation_retire is '{{ ca_rotation_retire }}', but the old root is '{{ ca_rotation_old }}'. Nothing was
       changed. Correct the name.
     quiet: true
+
+- name: Check that the controller can verify the roots for the ConfigMaps
+  ansible.builtin.import_tasks: require_openssl.yml
+  when: ca_rotation_configmaps | length > 0
+
+- name: Select the hosts to check
+  ansible.builtin.import_tasks: group_hosts.yml
