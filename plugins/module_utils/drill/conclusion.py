@@ -48,7 +48,11 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
 def _explain(record: Json, summaries: Json, file: str) -> str:
     """The open findings cannot explain this run, because they include those of earlier runs."""
     failed = [part["name"] for part in record["parts"] if part["verdict"] == FAILED]
-    causes = [f"{summaries[name].removesuffix('.')}." for name in failed]
-    reason = [f"Reason: {record['abort_reason'].removesuffix('.')}."] if record["abort_reason"] else []
+    causes = [_end_sentence(summaries[name]) for name in failed]
+    reason = [f"Reason: {_end_sentence(record['abort_reason'])}"] if record["abort_reason"] else []
     first = f"The {record['mode']} {'was aborted' if reason else 'completed'} and has not passed."
     return " ".join([first, *causes, *reason, f"The record is {file}."])
+
+
+def _end_sentence(text: str) -> str:
+    return text if text.endswith((".", "?", "!")) else f"{text}."

@@ -20,7 +20,7 @@ def record_proof(part: RunningPart, _step: Step, outcome: Json) -> None:
     checks, source = {check["id"]: check for check in outcome["proof"]["checks"]}, outcome["source"]
     lines = {name: "{title}: {result}. {detail}".format(**check) for name, check in checks.items()}
     results = {name: check["result"] for name, check in checks.items()}
-    snapshot = "snapshot {name} of {taken_at}, SHA-256 {sha256}".format(**source)
+    snapshot = "snapshot {name} (snapshot taken at {taken_at}, SHA-256 {sha256})".format(**source)
     evidence = [snapshot, *lines.values(), *outcome["proof"]["notes"]]
     part.record({"measurements": {RESTORED_ON: ISOLATED_NODE}, "evidence": evidence})
     part.record({"findings": ["Snapshot {name} cannot be used: {problem}".format(**one) for one in source["rejected"]]})

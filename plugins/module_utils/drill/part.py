@@ -130,5 +130,6 @@ def outcome(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> d
     if result.get("stop_reason"):
         abort_reason = f"the part {part['name']} was stopped: {result['stop_reason']}"
     details = reason or " ".join(f"Finding: {text}" for text in result.get("findings") or [])
-    summary = escape_line(f"{part['name']}: {part['verdict']}{measured} {details}".strip())
+    headline = f"{part['name']}: {part['verdict']}{measured}"
+    summary = escape_line(f"{headline}. {details.strip()}" if details else headline)
     return {"summary": summary, "abort_reason": abort_reason}

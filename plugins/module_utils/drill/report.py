@@ -26,9 +26,11 @@ from .fields import ACCEPTED, DELIVERY, DrillRecord, Finding, Part
 
 TREND_TITLES = {
     "rto_seconds": "Recovery time of Vault (RTO)",
-    "rpo_seconds": "Age of the Vault snapshot (RPO)",
+    "rpo_seconds": "Age of the restored data",
     "restore_test_seconds": "Duration of the restore test of that snapshot",
 }
+_EVIDENCE_NAMES = {"rpo_seconds": "data_age_seconds"}
+"""The age includes idle time, so it can exceed the loss that the report calls RPO."""
 NOT_CHECKED = (
     "This report does not verify signatures, and cannot detect that the newest records were removed or that all "
     "records were rewritten. To check for these, run the verify_drill_records playbook."
@@ -217,6 +219,8 @@ def _format_result(part: Part, drill: DrillRecord) -> str:
     unit, maximum = part["objective"]["unit"], part["objective"]["maximum"]
     verdict = _format_verdict(part) if part["verdict"] == "passed" else part["verdict"].upper()
     note = ", drill aborted" if drill["outcome"] == "aborted" else ""
+    if part["measured"] is None:
+        return f"{verdict} (not measured{note})"
     return f"{verdict} ({_format_value(part['measured'], unit)} of {_format_value(maximum, unit)}{note})"
 
 
@@ -312,7 +316,8 @@ def _format_unpassed_parts(record: DrillRecord) -> str:
 
 def _list_evidence(part: Part) -> list[str]:
     lines = [*part["evidence"], *(f"Deviation: {text}" for text in part["deviations"])]
-    fault, measured = part["fault"], sorted(part["measurements"].items())
+    fault = part["fault"]
+    measured = [(_EVIDENCE_NAMES.get(name, name), value) for name, value in sorted(part["measurements"].items())]
     if fault:
         confirmed = f"confirmed {fault['confirmed_at']}" if fault["confirmed_at"] else "not confirmed"
         rollback = (

@@ -137,3 +137,16 @@ def test_the_store_keeps_only_the_newest_quarters(tmp_path):
     for year in years:
         add_trial(store, make_trial(RESTORE_TEST, at(f"{year}-01-01").timestamp(), snapshot(), passed=[RESTORE]))
     assert [one["quarter"] for one in read_tallies(store)] == [f"{year} Q1" for year in years[-MAX_TALLIES:]]
+
+
+def test_only_the_loss_is_called_rpo(tmp_path):
+    records = run(tmp_path, {"vault": {"rpo_seconds": 101}}, stores={"log_seconds_at_risk": 0})
+    page = render_html(records, [], "2026-12-01")
+    assert page.count("(RPO)") == 1
+    assert "rpo_seconds" not in page
+
+
+def test_a_failure_without_a_time_shows_none(tmp_path):
+    records = run(tmp_path, VAULT, result={"measured": None, "failure_reason": "Down."})
+    page = render_html(records, [], "2026-12-01")
+    assert "FAILED (not measured)" in page

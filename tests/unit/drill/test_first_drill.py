@@ -68,7 +68,7 @@ def test_a_named_or_half_configured_part_is_refused(changes, named):
 def judge(*, dry_run=False, **results):
     results = {"key_shares": "proven", "restore": "proven", "login": "proven", **results}
     checks = [{"id": name, "title": name, "result": result, "detail": "Why."} for name, result in results.items()]
-    source = {"name": "a", "taken_at": "", "sha256": "", "rejected": [], "seconds": 9, "age_seconds": 60}
+    source = {"name": "a", "taken_at": "noon", "sha256": "ab", "rejected": [], "seconds": 9, "age_seconds": 60}
     source["needs_key_shares"] = "escrow" not in results
     part = running("vault", progress={"dry_run": dry_run})
     record_proof(part, None, {"proof": {"checks": checks, "notes": []}, "source": source})
@@ -78,6 +78,7 @@ def judge(*, dry_run=False, **results):
 def test_a_missing_escrow_is_a_finding_of_a_measured_restore():
     result = judge(key_shares="not tested", escrow="failed")
     assert (result["measured"], result["measurements"]["rpo_seconds"]) == (9, 60)
+    assert result["evidence"][0] == "snapshot a (snapshot taken at noon, SHA-256 ab)"
     assert result["findings"] == ["escrow: failed. Why."]
 
 

@@ -177,7 +177,7 @@ def test_lost_miner_alert_quotes_the_summary_of_the_scan():
     [
         ("passed", ["all"], {}, True, ""),
         ("passed", ["logs"], {}, False, ""),
-        ("failed", ["logs"], {}, True, "Too slow."),
+        ("failed", ["logs"], {}, True, "Too slow? The record"),
         ("passed", ["all"], {"signatures": {"results": [{"msg": "No key."}, {}]}}, False, "No key."),
         ("passed", ["all"], {"report": {"msg": "Disk full."}}, False, "Disk full."),
     ],
@@ -187,7 +187,7 @@ def test_conclusion(verdict, tags, tasks, ping, named):
     parts = [{"name": "logs", "title": "Logs", "verdict": verdict}]
     record = {"mode": "drill", "verdict": verdict, "parts": parts, "findings": findings, "abort_reason": None}
     outcome = {"record": {"record": record, "record_file": "r.json"}, "signatures": {}, "report": {}, **tasks}
-    record["sha256"], outcome["summaries"] = "hash", {"logs": "logs: failed Too slow."}
+    record["sha256"], outcome["summaries"] = "hash", {"logs": "logs: failed. Too slow?"}
     result = conclude(settings(tags=tags, heartbeats={"drill": {}}), outcome, check_mode=False)
     assert (result["ping"], result["passed"], bool(result["failure"])) == (ping, verdict == "passed", bool(named))
     assert named in result["failure"]
