@@ -68,7 +68,8 @@
       {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if inventory_hostname == 'localhost'
       else vault_secrets_directory | default('~/vault-secrets-recovery') }}
     __vault_secrets_live: >-
-      {{ vault_secrets_vault | default({}) | combine(__vault_pod_route | default({})) | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
+      {{ vault_secrets_vault | default({}) | combine(__vault_pod_route | default({}))
+      | custodes.security_dr.with_token(__vault_token.user_input | default(none)) }}
     __vault_secrets_options: >-
       {{ {'key_shares': vault_key_shares | default([]) | custodes.security_dr.key_shares('vault_key_shares')
       or __vault_secrets_shares.user_input | default('') | custodes.security_dr.key_shares('the answer')}

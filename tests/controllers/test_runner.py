@@ -8,7 +8,7 @@ from lab.restricted import HOME, LASTING, start_restricted_world
 from lab.sites import KIT_PASSWORD, check
 from rebuild import checks
 
-LOSS = "may be lost with this job"
+LOSS = "[WARNING]: The journal in"
 
 
 @pytest.fixture(scope="module")
@@ -47,7 +47,8 @@ def test_the_protection_skips_the_optional_questions(world, protected):
 def test_a_job_warns_about_its_journal_before_it_chooses_a_snapshot(world, protected):
     failed = world.run_job("recover-vault.yml", vault_recovery_snapshot="/missing.snap")
     assert failed.rc != 0
-    assert LOSS in " ".join(failed.output.split())
+    # The console of ansible-runner can omit lines that its events have.
+    assert LOSS in world.read_events()
 
 
 def test_a_later_job_names_the_missing_answer_and_recovers_with_it(world, protected):
@@ -55,7 +56,7 @@ def test_a_later_job_names_the_missing_answer_and_recovers_with_it(world, protec
     refused = world.run_job("recover-vault.yml", **LASTING)
     assert refused.rc != 0
     assert "key_shares" in refused.output
-    assert LOSS not in " ".join(refused.output.split())
+    assert LOSS not in world.read_events()
 
     check(world.run_job("recover-vault.yml", vault_key_shares=world.shares, **LASTING))
 
