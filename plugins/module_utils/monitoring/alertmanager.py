@@ -184,7 +184,7 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
         raise AlertingError(
             f"The receiver {email_receivers[0]} sends mail, but 'smtp' does not set 'smarthost' and 'from'."
         )
-    routes = _build_routes(options, own.get("route"))
+    routes = _build_routes(options, own)
     templates = [*own.get("templates", []), *map(secrets.template_path, options.get("templates") or {})]
     return {
         **own,
@@ -209,15 +209,16 @@ def _build_inhibit_rules(own: Mapping[str, Any]) -> list[dict[str, Any]]:
         "equal": ["cluster", "namespace"],
     }
     rules = own.get("inhibit_rules", [])
-    if not is_imported(own.get("route")):
+    if not is_imported(own):
         return [node_down, *(match_both_names(guard_inhibit_rule(rule)) for rule in rules)]
     node_down["target_matchers"].append('component="vault"')
     return [node_down, *(part for rule in rules for part in split_inhibit_rule(match_both_names(rule)))]
 
 
-def _build_routes(options: Mapping[str, Any], own_route: Optional[Mapping[str, Any]]) -> list[dict[str, Any]]:
+def _build_routes(options: Mapping[str, Any], own: Mapping[str, Any]) -> list[dict[str, Any]]:
+    own_route = own.get("route")
     routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
-    if own_route and is_imported(own_route):
+    if own_route and is_imported(own):
         return routes + _divide_alerts(options, own_route)
     routes += [match_both_names(guard_route(own_route))] if own_route else []
     # Discard the alerts that are not meant for people. Otherwise, the routes below would send them on.

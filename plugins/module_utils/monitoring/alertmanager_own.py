@@ -191,9 +191,14 @@ def check_heartbeat_receivers(options: Mapping[str, Any], own_route: Mapping[str
         )
 
 
-def is_imported(route: Optional[Mapping[str, Any]]) -> bool:
+def is_imported(config: Mapping[str, Any]) -> bool:
     """Return whether the operator's tree handles every alert, as the tree of a working alertmanager.yml does."""
-    return bool(route and route.get("receiver"))
+    route = config.get("route") or {}
+    if not route.get("receiver"):
+        return False
+    # A tree that notifies nobody relies on the role's routes.
+    silent = {one.get("name") for one in config.get("receivers") or () if not list_integrations(one)}
+    return bool(find_alert_receivers([route]) - silent - {"", "null"})
 
 
 def asks_for(route: Mapping[str, Any], alert: str) -> bool:
@@ -240,7 +245,7 @@ def split_inhibit_rule(rule: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
 
 def describe_narrowed_rules(config: Mapping[str, Any]) -> Iterator[str]:
     """Yield a warning for each inhibit rule that inhibits fewer real alerts than the operator has written."""
-    if is_imported(config.get("route")):
+    if is_imported(config):
         return
     for number, rule in enumerate(config.get("inhibit_rules") or [], 1):
         if added := _list_restrictions(rule):
