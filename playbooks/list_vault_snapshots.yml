@@ -48,7 +48,7 @@
       custodes.security_dr.vault_snapshot_store_info:
         stores: "{{ __vault_snapshot_listed }}"
         limit: "{{ vault_snapshot_list_limit | default(35) }}"
-        events: "{{ vault_snapshot_list_events | default('') }}"
+        events: "{{ vault_snapshot_list_events | default(omit, true) }}"
       register: __vault_snapshot_list
 
     - name: Show the snapshots

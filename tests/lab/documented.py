@@ -51,7 +51,7 @@ _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
 
 # Programs that are not compared with their help, and the reason.
 UNCHECKED = {
-    **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "rm", "tail", "python3"), "standard tool on every host"),
+    **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "tail", "python3"), "standard tool on every host"),
     **dict.fromkeys(("df", "du", "sha256sum", "tar", "timedatectl"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "read", "source"), "shell builtin"),
     "ssh": "standard tool on every controller",
