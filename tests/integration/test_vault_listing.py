@@ -63,7 +63,7 @@ def log_in(root, rules):
 )
 def test_every_caller_gets_the_whole_list(root, expected, rules):
     client = log_in(root, rules)
-    for read in (lambda path: list_keys(client, path), Survey(client).keys, Cluster(client).list_keys):
+    for read in (lambda path: list_keys(client, path), Survey(client, 600).keys, Cluster(client).list_keys):
         assert {path: sorted(read(path)) for path in expected} == expected
     assert VaultPki(client.request)._list("roles") == expected["pki/roles"]
 
