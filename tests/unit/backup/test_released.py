@@ -7,6 +7,7 @@ The stores and the states are from the module vault_snapshot_backup with a real 
 from `cluster_lock.lock_store`, `restore_test.job._publish` and `configuration.snapshots.save`.
 Those of 06d71445 are from its backup, standby and restore test, with a simulated Vault. The standby has staged a plain
 and an encrypted snapshot. The key of the latter is that of the configuration snapshot.
+Those of e9f57ceb are from protect_vault and its timers, with a real Vault.
 """
 
 from __future__ import annotations
@@ -44,7 +45,7 @@ from unit.backup.test_sites import estate  # noqa: F401
 from unit.modules.runner import Runner
 
 RELEASED = Path(__file__).parents[2] / "released"
-each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f"])
+each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "e9f57ceb"])
 
 
 def copy(commit, kind, tmp_path):
@@ -63,11 +64,11 @@ def make_newer(directory, pattern):
     path.write_text(json.dumps({**json.loads(path.read_text()), "format": 2}))
 
 
-@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445"])
+@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445", "e9f57ceb"])
 def test_snapshot_is_fetched_with_its_manifest(capsys, tmp_path, commit):
     store = copy(commit, "snapshot_store", tmp_path)
     fetch = Runner(capsys, "vault_snapshot_fetch", stores=[options(store)], dest=str(tmp_path))
-    [manifest] = store.glob("prod-*Z.snap.json")
+    manifest = max(store.glob("prod-*Z.snap.json"))
     result = fetch(name=manifest.stem)
     assert (result["verified"], result["manifest"], result["unreachable"]) == (
         True,
@@ -122,6 +123,7 @@ def test_state_opens_whole(tmp_path, commit):
     directory = copy(commit, "snapshot_state", tmp_path)
     old = json.loads((directory / "state.json").read_text())
     state.save(directory, state.load(directory))
+    old.pop("format", None)
     assert old.items() <= asdict(state.load(directory)).items()
 
 
@@ -134,27 +136,29 @@ def test_a_newer_state_fails_the_run_and_is_kept(world):  # noqa: F811
     assert ((directory / "state.json").read_text(), world.store("a").changes()) == ('{"format": 2}', [])
 
 
-@pytest.mark.parametrize("commit", ["38bdca7f", "06d71445"])
+@pytest.mark.parametrize("commit", ["38bdca7f", "06d71445", "e9f57ceb"])
 def test_result_of_a_restore_test(capsys, tmp_path, commit):
     store = copy(commit, "snapshot_store", tmp_path)
     info = Runner(capsys, "vault_snapshot_store_info", stores=[options(store)])
     stored = json.loads(next(store.glob("*.restore-test.*")).read_text())
     stored.pop("format", None)
-    assert info()["snapshots"][0]["restore_test"] == {**stored, "problem": stored["problem"] or ""}
+    assert info()["snapshots"][-1]["restore_test"] == {**stored, "problem": stored["problem"] or ""}
     make_newer(store, "*.restore-test.*")
-    result = info()["snapshots"][0]["restore_test"]
+    result = info()["snapshots"][-1]["restore_test"]
     assert (result["result"], "format 2" in result["problem"]) == ("unknown", True)
 
 
-def test_a_failed_restore_test_keeps_the_last_pass_of_the_state(tmp_path):
-    directory = copy("06d71445", "restore_test_state", tmp_path)
+@pytest.mark.parametrize("commit", ["06d71445", "e9f57ceb"])
+def test_a_failed_restore_test_keeps_the_last_pass_of_the_state(tmp_path, commit):
+    directory = copy(commit, "restore_test_state", tmp_path)
     old = json.loads((directory / "state.json").read_text())
     node = {"restored_role_id": "test", "work_directory": str(tmp_path / "work")}
     config = {"stores": [options(tmp_path)], "node": node, "canaries": ["a"], "state_directory": str(directory)}
     settings = restore_test.Settings.from_config(config)
     assert restore_test.read_last_report(settings) == old
     report = restore_test.run(settings, {})
-    assert (report["result"], report["last_passed"], report["secrets"]) == ("failed", old["last_passed"], {"apps/": 12})
+    assert (report["result"], report["last_passed"]) == ("failed", old["last_passed"])
+    assert report["secrets"] == old["secrets"] != {}
 
 
 def test_the_last_proof_is_evidence(tmp_path):

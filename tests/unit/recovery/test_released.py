@@ -6,7 +6,8 @@
 Each commit ran recover-vault.yml on one node and recover_vault_quorum.yml on three, with Vault and a Shamir seal.
 N.json is the journal after N steps. The lock of a node is from the module vault_recovery_lock, and the record of the
 lost window is from vault_lost_window_review. eaeefc41 and e99628c3 ran only the first playbook. restart_journal is from
-a second run, on a node without cluster_name, which restarts in step 7.
+a second run, on a node without cluster_name, which restarts in step 7. e9f57ceb has only a record, from the kit of a
+cluster with a simulated KMS. Its paths and its operator were replaced.
 """
 
 from __future__ import annotations
@@ -210,8 +211,8 @@ def test_data_that_is_already_aside_stays_there(capsys, tmp_path, move):
     assert (tmp_path / "aside-1/vault.db").read_bytes() == b"data"
 
 
-@pytest.mark.parametrize("commit", COMMITS)
 class TestRecord:
+    @pytest.mark.parametrize("commit", COMMITS)
     def test_keeps_its_fields(self, tmp_path, commit):
         def paths(value, prefix=""):
             if isinstance(value, list):
@@ -227,13 +228,16 @@ class TestRecord:
         ]
         assert paths(json.loads(source.read_text())) <= paths(record)
 
+    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb"])
     def test_a_second_run_has_nothing_to_do(self, vault, clock, tmp_path, monkeypatch, commit):
         [source] = (RELEASED / commit / "recovery_record").iterdir()
         record = copy(source, tmp_path / source.name, nodes=[fake.URL])
         serve(vault, monkeypatch, record["snapshot"]["manifest"]["cluster_id"])
         now = datetime.fromisoformat(record["finished_at"])
-        assert plan(vault, clock, tmp_path, last_journal(commit)["snapshot"], now)["action"] == "nothing"
+        snapshot = last_journal(commit)["snapshot"] if commit in COMMITS else record["snapshot"]
+        assert plan(vault, clock, tmp_path, snapshot, now)["action"] == "nothing"
 
+    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb"])
     def test_gives_the_lost_window_unless_a_later_one_is_unreadable(self, tmp_path, commit):
         [source] = (RELEASED / commit / "recovery_record").iterdir()
         record = copy(source, tmp_path / source.name, status="failed")
