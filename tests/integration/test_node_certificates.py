@@ -159,10 +159,15 @@ def rehearsal(lab, world, tmp_path):
     assert {file: file.read_bytes() for file in kit.iterdir()} == before
 
 
-def test_the_playbook_lets_the_own_pki_sign(world, rehearsal):
-    run = rehearsal.run("-vvv", vault_recovery_pki_token=world.sign_token)
+@pytest.mark.parametrize("path", ["", pytest.param("servers/sign/other", marks=pytest.mark.extra)])
+def test_the_playbook_lets_the_own_pki_sign(world, rehearsal, path):
+    token = world.sign_token
+    if path:
+        world.write("servers/roles/other", allow_any_name=True, key_type="ec", ttl="1h")
+        token = world.make_token("other", f'path "{path}" {{ capabilities = ["update"] }}')
+    run = rehearsal.run("-vvv", vault_recovery_pki_token=token, vault_recovery_pki_path=path)
     assert run.rc == 0, run.output
-    assert world.sign_token not in run.output
+    assert token not in run.output
     world.trust_only(world.root)
     assert world.is_serving()
 
