@@ -67,6 +67,9 @@ sites: setup ## failover and failback between two sites of three hosts with syst
 rebuild: setup ## lose all machines twice, and recover onto blank hosts, on OpenBao and on Vault side by side, which takes root or sudo
 	@$(LAYERS) --parallel rebuild rebuild-vault
 
+upgrade: setup ## the built artifact upgrades a cluster of the previous release, and recovers it onto blank hosts, which takes root or sudo
+	@$(LAYERS) upgrade
+
 controllers: setup ## ansible-core 2.16 without user namespaces, behind a jump host, and through ansible-runner, which takes root or sudo
 	@$(LAYERS) controllers
 
@@ -116,4 +119,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test test-all variations unit unit-all lint sanity integration molecule failover pki month kubernetes logs sites rebuild controllers compat matrix bench docs runbooks pictures dist release format setup lock clean
+.PHONY: help demo drill test test-all variations unit unit-all lint sanity integration molecule failover pki month kubernetes logs sites rebuild upgrade controllers compat matrix bench docs runbooks pictures dist release format setup lock clean

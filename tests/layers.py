@@ -129,6 +129,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "variations-molecule": lambda: _molecule("molecule-vault"),
     "rebuild": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_openbao.py"]],
     "rebuild-vault": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_vault.py"]],
+    "upgrade": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_upgrade.py"]],
     "controllers": lambda: [[*PYTEST, "--verbose", "tests/controllers"]],
     "other-servers": lambda: [[*PYTEST, "--verbose", "tests/compat/test_other_servers.py"]],
     "oldest-ansible": lambda: [[PYTHON, "-m", "matrix", "oldest"]],
@@ -214,7 +215,8 @@ PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-all"),
     *("integration", "integration-vault", "integration-extra", "integration-extra-vault"),
     *("drills", "failover", "pki", "month", "kubernetes", "logs", "sites", "sites-vault", "other-servers"),
-    *("rebuild", "rebuild-vault", "controllers", "variations", "variations-sites", "variations-sites-vault"),
+    *("rebuild", "rebuild-vault", "upgrade", "controllers"),
+    *("variations", "variations-sites", "variations-sites-vault"),
 }
 
 

@@ -56,10 +56,10 @@ def normalize(source: Path, target: Path) -> None:
             archive.addfile(entry, io.BytesIO(data))
 
 
-def export_commit(target: Path) -> None:
-    """Write the current commit to a new directory, without local changes that `git status` was configured to hide."""
+def export_commit(target: Path, commit: str = "HEAD") -> None:
+    """Write a commit to a new directory, without local changes that `git status` was configured to hide."""
     target.mkdir()
-    archive = subprocess.check_output(["git", "-c", "core.autocrlf=false", "archive", "HEAD"], cwd=ROOT)
+    archive = subprocess.check_output(["git", "-c", "core.autocrlf=false", "archive", commit], cwd=ROOT)
     subprocess.run(["tar", "-x"], input=archive, cwd=target, check=True)
 
 

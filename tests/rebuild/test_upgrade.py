@@ -1,0 +1,92 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The built artifact upgrades a cluster that the previous release has protected, and recovers it onto blank hosts.
+
+The previous release comes from git's history. Vault has a simulated AWS KMS.
+"""
+
+import shutil
+import subprocess
+from functools import partial
+
+import pytest
+from lab.sites import check
+from lab.total_loss import RECOVER, start_world
+from rebuild import checks
+from tools import dist
+from tools.checkout import read_galaxy
+
+PREVIOUS_COMMIT, PREVIOUS_VERSION = "e9f57ceb", "1.1.0"
+READ_VERSION = """
+import zipfile
+agent = zipfile.ZipFile("/usr/local/bin/custodes")
+[name] = [name for name in agent.namelist() if name.endswith("agent/version.py")]
+exec(agent.read(name))
+print(VERSION)
+"""
+
+
+def install(world, artifact):
+    command = ["ansible-galaxy", "collection", "install", "--offline", "--force", artifact]
+    subprocess.run(command, cwd=world.home, env=world.environment, stdin=subprocess.DEVNULL, check=True)
+
+
+def read_agent_versions(world):
+    return {world.run(host, 'python3 -c "$1"', READ_VERSION).strip() for host in world.hosts}
+
+
+def list_escrows(world):
+    return {key for key in world.list_objects() if "/escrow/" in key}
+
+
+@pytest.fixture(scope="module")
+def world():
+    with start_world("vault", 2) as started:
+        # This link leads to the checkout.
+        (started.home / ".ansible" / "collections").unlink()
+        yield started
+
+
+@pytest.fixture(scope="module")
+def previous_kit(world, tmp_path_factory):
+    directory = tmp_path_factory.mktemp("previous")
+    install(world, dist.build(directory / "dist", partial(dist.export_commit, commit=PREVIOUS_COMMIT)))
+    # That release needs a route to each node's API.
+    lines = [f"{host.name} vault_api_addr=https://{host.address}:8200\n" for host in world.hosts]
+    (world.home / "inventory").write_text("".join(["[vault]\n", *lines]))
+    world.protect()
+    assert read_agent_versions(world) == {PREVIOUS_VERSION}
+    return shutil.copytree(world.kit, directory / "vault-kit")
+
+
+@pytest.fixture(scope="module")
+def protected(world, previous_kit, tmp_path_factory):
+    """Upgrade without the store, its keys or the key shares, which the previous release has already got."""
+    escrows = list_escrows(world)
+    install(world, dist.build(tmp_path_factory.mktemp("current") / "dist"))
+    variables = {"vault_kit_password": world.protection["vault_kit_password"], "vault_rpo": f"{checks.RPO}s"}
+    run = world.start("-i", "inventory", "custodes.security_dr.protect_vault", cwd=world.home, **variables)
+    upgrade = check(run.finish())
+    assert escrows
+    assert list_escrows(world) == escrows
+    checks.write_after_last_snapshot(world, "archived")
+    return upgrade
+
+
+def test_the_agents_are_upgraded(world, protected):
+    assert read_agent_versions(world) == {read_galaxy()["version"]}
+
+
+def test_the_previous_kit_reads_a_store_with_an_archived_log(world, previous_kit, protected):
+    assert any("/log/" in key for key in world.list_objects())
+    newest = max(world.list_snapshots()).rpartition("/")[2]
+    assert newest in check(world.start("list-vault-snapshots.yml", cwd=previous_kit).finish()).output
+
+
+def test_the_updated_kit_recovers_onto_blank_hosts(world, lost):
+    check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
+
+    checks.assert_serves(world, "first", verify=False)
+    checks.assert_serves(world, "archived", verify=False)
+    checks.assert_taken_over(world, lost.snapshots)
