@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: _alert_acceptance
 short_description: (Internal) Send an alert, and wait until its receivers accept it
-version_added: 1.2.0
 description:
   - Reads Alertmanager's counters. Check mode checks the routes and the silences, and sends nothing.
 author: the custodes.security_dr authors (@custodes)

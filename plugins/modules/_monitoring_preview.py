@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: _monitoring_preview
 short_description: (Internal) List the alerts that would have no series
-version_added: 1.2.0
 description:
   - Fails if Prometheus would not load the rules. Changes nothing.
 author: the custodes.security_dr authors (@custodes)
