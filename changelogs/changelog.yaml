@@ -180,12 +180,13 @@ releases:
   1.1.0:
     changes:
       bugfixes:
-        - Messages name the cause if Vault refuses a login because of its source address.
-        - Messages name a stray character in a store's prefix or a node's address. A playbook
-          stops if Ansible has misread its inventory because of the file's encoding.
         - Google Cloud Storage and Azure stores - an upload continues after a partly
           acknowledged chunk, and HTTP 429 is retried. Versioning or an unlocked retention
           does not count as protection from deletion.
+        - Messages name a stray character in a store's prefix or a node's address.
+          A playbook stops if Ansible has misread its inventory because of the file's
+          encoding.
+        - Messages name the cause if Vault refuses a login because of its source address.
         - Playbooks - relative paths in connection options and in ``VAULT_CACERT``
           are relative to the working directory. A TLS server name can end in a dot.
         - Prompts - they read all lines of a paste, so that no key share or age key
@@ -196,19 +197,19 @@ releases:
         - Snapshots - the time of a snapshot comes from its manifest or its tar header,
           never from a modification time. If the time is unknown, ``taken_at`` is
           ``null``.
-        - The recoveries stop before any change if an address reaches several nodes, or
-          if two addresses reach the same node.
+        - The recoveries stop before any change if an address reaches several nodes,
+          or if two addresses reach the same node.
         - Vault modules - lists are complete under OpenBao's ``pagination_limit``,
           and ``aws_iam`` signs for the STS endpoint of its ``region``. On Vault Enterprise,
           the CA modules and the checks after a recovery use the active node.
-        - With ``hash_behaviour=merge``, an empty dictionary turns off the defaults of
-          ``vault_server_telemetry``, ``monitoring_rules_kubernetes_labels``, ``dr_drill_abort_labels``
+        - With ``hash_behaviour=merge``, an empty dictionary turns off the defaults
+          of ``vault_server_telemetry``, ``monitoring_rules_kubernetes_labels``, ``dr_drill_abort_labels``
           and ``dr_drill_alerting_labels``.
         - dr_drill - the recovery time excludes the cleanup after a killed drill,
           ``--check`` runs a rehearsal, and the record is signed even if its metrics
           cannot be computed.
-        - host_detection - it does not report programs that the kernel contains or starts,
-          such as ``bpfilter_umh`` and ``modprobe``.
+        - host_detection - it does not report programs that the kernel contains or
+          starts, such as ``bpfilter_umh`` and ``modprobe``.
         - host_detection - it recognizes a program that a package update has replaced,
           and reports the libraries of a PyInstaller program as one low finding. Held
           events do not fire ``HostDetectionUndelivered``.
@@ -251,9 +252,9 @@ releases:
           cluster between the sites. Backups, recoveries and the assessment follow
           the active site. The alert ``VaultStandbySiteLagging`` and the optional
           drill part ``failover`` test the standby.
-        - assess_vault - the new playbook shows which of seven disasters a cluster would
-          survive, and reports vulnerable versions and PKI deadlines. It only reads, and
-          needs no inventory.
+        - assess_vault - the new playbook shows which of seven disasters a cluster
+          would survive, and reports vulnerable versions and PKI deadlines. It only
+          reads, and needs no inventory.
         - protect_vault - the new playbook creates the canary and the logins, schedules
           snapshots, restores the first one on an isolated node, and writes a recovery
           kit. With auto-unseal, it also schedules a nightly restore test on a standby
@@ -271,12 +272,12 @@ releases:
           the bucket. ``vault_snapshot_store_info`` checks the bucket's default encryption.
         - Backups - the number of requests for manifests does not grow with the store,
           and a run deletes at most 500 snapshots from each store.
-        - Backups - the retention deletes and counts only the snapshots that this collection
-          took from the same cluster.
+        - Backups - the retention deletes and counts only the snapshots that this
+          collection took from the same cluster.
         - Backups - they work if the ``api_addr`` of every node is a load balancer,
           and with a token that has one use.
-        - Documentation - ``custodes_docs_url`` sets the address of the manual in alerts,
-          the dashboard and systemd units.
+        - Documentation - ``custodes_docs_url`` sets the address of the manual in
+          alerts, the dashboard and systemd units.
         - HTTP - requests to Prometheus, Alertmanager, receivers, log backends and
           step-ca have the user agent ``custodes``, and accept at most 32 KiB of response
           headers.
@@ -320,13 +321,15 @@ releases:
           the previous unit, and fails if a drop-in runs another configuration.
         - host_detection - allow a process or a listener by its ``script`` or its
           systemd ``unit``. Findings show both values.
-        - host_detection - critical findings are sent even while the log store is ready.
-        - monitoring_rules - on a new server, ``HostDetectionBlindSpots`` is named ``HostDetectionBlind``.
-          Overrides and routes accept both names.
+        - host_detection - critical findings are sent even while the log store is
+          ready.
+        - monitoring_rules - on a new server, ``HostDetectionBlindSpots`` is named
+          ``HostDetectionBlind``. Overrides and routes accept both names.
         - monitoring_rules - the role warns if Prometheus lacks the targets or the
           series that the rules read.
-        - recover_vault - if all nodes are empty inventory hosts, it stops all but one,
-          restores there, and lets the others join, so that no standby serves old data.
+        - recover_vault - if all nodes are empty inventory hosts, it stops all but
+          one, restores there, and lets the others join, so that no standby serves
+          old data.
         - recover_vault - in a versioned S3 bucket, it uses the newest intact version
           of a deleted or overwritten snapshot, and reports the tampering.
         - recover_vault - it refuses to choose ``latest`` among the snapshots of several
@@ -334,8 +337,8 @@ releases:
         - recover_vault - leases that are not known to expire cause only a warning.
           For the other leases, the playbook asks on a terminal.
         - recover_vault - the journal has format 2, which 1.0.0 cannot read.
-        - recover_vault - the same command finishes a recovery after the controller or
-          a node was killed.
+        - recover_vault - the same command finishes a recovery after the controller
+          or a node was killed.
         - recover_vault - with auto-unseal, the server checks the snapshot with its
           seal. The playbook forces the restore only if that check is impossible.
         - recover_vault - without a kit, an inventory and ``vault_store`` are enough.
@@ -348,9 +351,9 @@ releases:
           the entries that it cannot read.
         - vault_escrow_snapshot - the ephemeral nodes run in a sandbox if the host
           has bubblewrap and namespaces.
-        - vault_snapshot - the backup exports the deadlines of Vault's PKI issuers and
-          CRLs, for the alerts ``VaultPkiIssuerExpiring``, ``VaultPkiCrlExpiring`` and
-          ``VaultPkiNotSeen``.
+        - vault_snapshot - the backup exports the deadlines of Vault's PKI issuers
+          and CRLs, for the alerts ``VaultPkiIssuerExpiring``, ``VaultPkiCrlExpiring``
+          and ``VaultPkiNotSeen``.
       release_summary: 'Four playbooks now cover an existing cluster: assess it, protect
         it, prove the backup, and recover it from a kit. A second site can take over
         when
@@ -437,3 +440,341 @@ releases:
           name: renamed
           namespace: null
     release_date: '2026-12-30'
+  1.2.0:
+    changes:
+      bugfixes:
+        - A failed restore test or ``prove_vault`` ends an earlier proof, in every
+          playbook and in the timer of the restore test.
+        - A restored copy that backs up to the prefix of its original no longer counts
+          as the same cluster. Its snapshots do not flag or skip the original's backup,
+          retention keeps the two apart, and ``latest`` is refused with both names.
+          If a recovered cluster has other nodes and another ``cluster_name``, run
+          its backup once with ``--accept-flagged``.
+        - Accept an intermediate as the trusted CA, and on Python 3.13, a CA without
+          a key usage.
+        - All roles and playbooks accept ``Vault`` and ``OpenBao`` in ``vault_product``,
+          as the inventory of a kit has them.
+        - An empty ``vault_rpo``, ``vault_store``, ``vault_key_shares``, ``vault_protect_test_on_nodes``
+          or ``vault_assess_*`` variable gets its default. ``protect_vault`` no longer
+          schedules only nightly snapshots for an empty string in ``vault_rpo``.
+        - An isolated node uses the operator's AWS profile and proxy, and reaches
+          the KMS at a FIPS endpoint and in the European Sovereign Cloud.
+        - Apply Go's proxy rules to Vault and to the seal of a restored node. ``NO_PROXY``
+          accepts networks and ``*.domain``, upper case variables win, and loopback
+          addresses ignore ``HTTPS_PROXY``.
+        - Configuration snapshots omit and report a server configuration that cannot
+          be parsed, because it may contain the seal key.
+        - Do not read the proxy settings of macOS, which can kill an Ansible worker.
+        - Find ``vault`` and ``bao`` in ``/usr/local/bin`` if sudo removes that directory
+          from ``PATH``.
+        - Find the system's CA bundle on Enterprise Linux 10.
+        - If ``--limit`` has commas and lacks ``localhost``, the error suggests a
+          limit that Ansible accepts.
+        - Installing a package no longer lets Ubuntu's needrestart restart Vault or
+          another service.
+        - S3 - do not repeat the completion of a multipart upload after a conflict.
+        - S3 stores - without ``server_side_encryption``, an upload to a service that
+          refuses ``aws:kms`` uses another encryption and warns, instead of failing.
+        - The Raft peers and votes of a node come from the newest transaction in ``vault.db``
+          that has a valid checksum.
+        - The collection reads a server's configuration with a parser for HCL and
+          JSON. It no longer misses the seal or a setting because of a label without
+          quotes, a quoted key, an escape, a heredoc, the alias ``backend`` or a relative
+          ``-config`` path. It reports a file that it cannot read.
+        - The controller's lock file selects a version of ``cryptography`` that has
+          a wheel for Intel Macs.
+        - The message about a missing sandbox includes the error, and names AppArmor's
+          restriction of user namespaces if it is on.
+        - The playbooks ask no questions under ansible-runner, which AWX and Automation
+          Controller use. A question waited until the job timed out.
+        - The recoveries and the failover wait for a rate limit quota. They no longer
+          use it up while nodes join, or report a rate-limited node as down.
+        - The restore test compares the numbers of secrets with the last test on any
+          host.
+        - With a strict umask, the new parents of the agent's directories no longer
+          lock out node_exporter.
+        - alert_receiver_info - find an alert in PagerDuty, Opsgenie and Jira Service
+          Management even if its title lacks the marker.
+        - alertmanager_routes - an imported configuration, whose ``route`` has a top-level
+          ``receiver``, no longer pages twice. Your alerts take only your routes,
+          and the collection's alerts take the role's routes. If you relied on both,
+          add the missing receivers to your routes or to the role's lists.
+        - assess_vault - ``node_lost`` fails on PebbleDB.
+        - assess_vault - a proxy no longer hides that a directory is on a node.
+        - assess_vault - an archived snapshot is no missing permission, and the escrow
+          folder is not called another store.
+        - back_up_configuration - removes its temporary archives from all hosts after
+          a failed upload.
+        - ca_issuer - a root is not retired while an intermediate below it can issue
+          in any mount. Without ``read`` on ``sys/mounts``, it warns that it cannot
+          search the other mounts.
+        - dr_drill - ``--check`` fails if a part fails.
+        - dr_drill - the final error no longer repeats the open findings of earlier
+          drills as its cause.
+        - fluent_bit - ``uri`` sets the subpath of an ``opensearch`` or ``es`` output.
+          Remove a ``uri`` that you have set by mistake.
+        - fluent_bit - refuse a secret that Fluent Bit would change, such as a password
+          with ``${...}``. For a manifest, warn of an unknown variable in a setting.
+        - fluent_bit - the error for an unknown type of input or output names the
+          type, and not one of its options.
+        - protect_vault - ``vault_store_credentials=ask`` asks once for each store,
+          not once for each node.
+        - protect_vault - a run without the CronJob's earlier manifest no longer resets
+          ``keep_before``.
+        - protect_vault - find the bucket's region and an existing escrow snapshot
+          if only the nodes can read the store.
+        - protect_vault - inside a kit, update that kit instead of writing another
+          one into it. ``VAULT_CACERT`` and the settings of the running servers win
+          over those of the kit, and the objective stays.
+        - protect_vault - replace an escrow snapshot that is damaged, or that has
+          failed in ``prove_vault``.
+        - protect_vault - show why an SSH login failed.
+        - protect_vault - stop before the first change if a mount is below ``custodes/``
+          or ``auth/custodes/``, or if a namespace has the name ``custodes``.
+        - protect_vault - the kit no longer stores the path in ``KUBECONFIG``, which
+          overrode that variable during a recovery.
+        - protect_vault - under ansible-runner, require a ``vault_kit_directory``
+          that outlasts the job. AWX deleted the recovery kit with the job.
+        - protect_vault - update apt's lists if bubblewrap cannot be installed, and
+          report the package manager's error.
+        - protect_vault, assess_vault - the region ``us-east-1`` of an S3 server outside
+          of AWS no longer counts as a site.
+        - protect_vault, vault_snapshot - stop before the first change if systemd
+          is too old to pass the agent its secrets, as on RHEL 8.
+        - prove_vault - compare the rights that templated policies give to each entity.
+          Vault 2.0 and OpenBao 2.7 refuse values such as ``ops+ci``.
+        - prove_vault - start the new program with the configuration of each node.
+          A missing ``disable_mlock``, or any other setting that stops the program,
+          now breaks the upgrade. If a node's configuration cannot be read, the verdict
+          is ``unknown`` instead of ``safe``.
+        - prove_vault - use the recovery's stores, namespace and choice of the snapshot
+          and of the escrow snapshot.
+        - recover_vault - after a recovery from an earlier snapshot, the next backup
+          on the nodes is no longer flagged.
+        - recover_vault - if a hardened unit makes a missing audit log directory read-only,
+          the first error names both remedies. A failed run reports created directories.
+        - recover_vault - pods with TLS and without ``retry_join`` join although the
+          certificate lacks their IP addresses.
+        - recover_vault - use ``vault_recovery_resolve`` to find the address of a
+          host that has no ``vault_api_addr``.
+        - recover_vault - with auto-unseal, restart the pods if the first one would
+          keep the name of the temporary cluster.
+        - recover_vault_quorum, vault_raft_promote - repeat a promotion that OpenBao
+          has accepted and then lost. The node stayed a permanent non-voter.
+        - recover_vault_secrets, prove_vault and the restore test - the isolated node
+          serves requests if its only audit device is a socket that no manifest lists,
+          or a file below ``/usr``. If the node cannot get the device's target, the
+          error names that target.
+        - recovery kit - the playbooks use ``vault_store`` and ``vault_store_credentials``.
+          If the bucket refuses the key, they try exported keys, and then ask.
+        - rotate_root_ca - ``--check`` finds an intermediate in place of the old root,
+          a wrong lifetime, missing permissions, roles and task files, unreachable
+          hosts and endpoints, a missing ``openssl``, a probe name that its role does
+          not allow, and a retirement that would be refused.
+        - vault_pods_restart - with ``OrderedReady``, do not delete a pod that Kubernetes
+          would not create again because a previous pod is not ready.
+        - vault_recovery_kit - keep the SSH options of ``ansible.cfg`` and of the
+          environment, such as a ``ProxyJump``, and the ``ansible_aws_ssm_*`` variables
+          that are not secret. Run ``protect_vault`` to update an existing kit.
+        - vault_recovery_kit - write ``vault_product`` in lowercase, as ``deploy_vault``
+          expects it.
+        - vault_server - do not report a failure of ``systemd-run`` as an invalid
+          configuration.
+        - vault_server role - the protection of the static seal key and of audit stanzas
+          works with every spelling of the installed configuration, and with a key
+          in ``BAO_STATIC_SEAL_CURRENT_KEY``. The role stops if it cannot parse the
+          installed file.
+        - vault_snapshot_fetch, vault_raft_snapshot_find - refuse to choose between
+          the snapshots of two clusters, as a recovery does.
+      major_changes:
+        - protect_vault - a ``vault_rpo`` below two minutes archives the Raft log
+          between the snapshots. A recovery then loses only seconds, and a time in
+          ``vault_recovery_snapshot`` gives the state at that second.
+        - recover_vault - in a kit, one command recovers a cluster onto blank hosts
+          with any names. It installs the saved servers, provides their certificates,
+          and restores the snapshot. If you confirm a takeover, it also restarts the
+          backups and updates the kit.
+      minor_changes:
+        - A recovery kit works as the project of an AWX job, with the inventory of
+          AWX.
+        - The backup's heartbeat also reports a restore test that has failed twice
+          in a row, or that has stopped.
+        - The collection declares the OpenSSH client to ansible-builder, and the example
+          of an execution environment installs ``kubectl``.
+        - The collection runs on ansible-core 2.16 and newer, which includes the version
+          of Automation Platform 2.5. With an older version, a playbook stops with
+          one sentence.
+        - The environment variable ``CUSTODES_PROMPTS`` turns the questions of all
+          playbooks off (``false``) or on (``true``).
+        - The finding ``kit_outdated``, the metric ``vault_snapshot_kit_outdated``
+          and the alert ``VaultKitOutdated`` report that the version or the nodes
+          have changed since the kit was written.
+        - Under ansible-runner, a recovery or a failover warns before its first change
+          if its journal may be deleted with the job.
+        - Vault modules and playbooks - read ``VAULT_CAPATH``, ``VAULT_CACERT_BYTES``,
+          ``VAULT_CLIENT_CERT``, ``VAULT_CLIENT_KEY``, ``VAULT_PROXY_ADDR``, ``VAULT_AGENT_ADDR``,
+          ``SSL_CERT_FILE``, ``SSL_CERT_DIR``, ``BAO_TOKEN_PATH`` and token helpers.
+          An error names the variables of the command ``vault`` that are not supported.
+        - assess_vault - finds the stores of a protected cluster in its kit or on
+          its hosts. In a kit, it also uses the kit's address and logins.
+        - assess_vault - for pods, report a missing ``retry_join`` and a StatefulSet
+          that a recovery would refuse, and print commands that fit pods.
+        - assess_vault - the finding ``seal_key_rotated`` reports snapshots that still
+          need a previous version of the seal key.
+        - assess_vault - the row ``cluster_lost`` says whether the kit can rebuild
+          the machines.
+        - assess_vault, protect_vault, recover_vault, recover_vault_quorum - if the
+          controller cannot connect to a node's API, go through the SSH connection
+          of its host.
+        - ca_issuer - the option ``old_root`` gives a new root the limits of a lost
+          root.
+        - deploy_log_pipeline - ``--check`` reports a missing Fluent Bit, a port in
+          use, an unreachable output, a failing search and an unusable marker file.
+        - dr_drill - ``ansible-playbook dr-drill.yml`` in a recovery kit runs a drill
+          without a setting. Without the group ``vault_dr``, it restores on one isolated
+          node. Each other part joins when it is configured.
+        - dr_drill - a recovery kit signs the records with its own key unless ``dr_drill_signature``
+          is set, and ``verify-drill-records.yml`` verifies them.
+        - dr_drill - only a part that stops something needs the confirmation and the
+          window. The operator defaults to the user.
+        - dr_drill - the alerting part needs only ``dr_drill_alertmanagers``. Without
+          a receiver to query, the alert counts as accepted, not as delivered.
+        - dr_drill - the logs part holds its fault for ``dr_drill_logs_outage``, 75
+          seconds by default, so a shipper with few retries fails it. The wait for
+          the backlog grows by three times that value. A rehearsal reports such outputs
+          of ``fluent-bit.service`` as a finding.
+        - dr_drill role - the record and the report name ``dr_drill_approver`` and
+          ``dr_drill_participants``.
+        - dr_drill role - the report judges the loss of data against ``vault_rpo``,
+          and counts each quarter's restore tests. Retention keeps these numbers.
+        - dr_drill role - the report, ``verify_drill_records`` and the metric ``custodes_drill_parts_not_drilled``
+          show the parts that a quarter lacks.
+        - host_detection - watch dracut's modules, ``/etc/grub.d`` and other boot
+          hooks. With an existing baseline, the first scan adopts these files. It
+          reports those that are newer than the baseline as ``baseline.incomplete``,
+          with low severity.
+        - install_vault_certificates - new playbook that replaces the certificates
+          of running nodes without a restart. It installs your files, or lets the
+          cluster's own PKI sign. The agents and the recovery kit follow the change.
+        - list_vault_snapshots - show the recoverable periods, and with ``vault_snapshot_list_events``,
+          the changes of mounts and policies and the mass deletions.
+        - modules - ``ansible-doc -l`` marks the modules that were written for the
+          roles with ``(Internal)``. If no role uses such a module any more, its page
+          names the successor, and the module keeps working.
+        - monitoring_rules - add the alerts ``VaultLogArchiveLagging`` and ``VaultLogArchiveUntrusted``.
+        - monitoring_rules - check mode lists each alert that would have no series,
+          runs promtool, and checks ``rule_files`` and the service.
+        - playbooks - ``vault_kubernetes=NAMESPACE/STATEFULSET`` selects Vault's pods,
+          without ``VAULT_ADDR`` or a port forward.
+        - playbooks - the proof, the escrow and the restore of single secrets use
+          the program and the seal of a pod.
+        - protect_vault - ``vault_protect_prove_again`` works with any seal.
+        - protect_vault - ``vault_protect_state=absent`` removes the agents and the
+          playbook's objects in Vault. The snapshots and the kit stay.
+        - protect_vault - a heartbeat URL from the prompt uses the proxy of the first
+          store. For a CronJob, this includes a URL from an earlier run.
+        - protect_vault - after a question, or with ``vault_protect_apply=true``,
+          it applies the CronJob, runs one Job, and reads that snapshot back. It deletes
+          outdated ConfigMaps, and ``vault_protect_state=absent`` deletes the CronJob.
+        - protect_vault - for pods, save the chart and the values of the Helm release,
+          encrypted, and the CronJob in the kit. The kit's page lists the Secrets
+          and other objects that you must bring.
+        - protect_vault - report when the copies of the kit must be replaced.
+        - protect_vault - save the configuration, unit and certificates of each server
+          in the kit, and its program and plugins in the store's folder ``server-files/``.
+          Exclude that folder from lifecycle rules. ``vault_protect_save_program=false``
+          turns the upload off.
+        - protect_vault - stop before the first change if the agents lack a client
+          certificate that Vault requires.
+        - protect_vault - the kit has a spare login and the settings of the agents,
+          so that a recovery can start the backups on new hosts. Run the playbook
+          once to add them to an existing kit.
+        - protect_vault - the kit has the playbooks ``assess-vault.yml``, ``protect-vault.yml``
+          and ``install-vault-certificates.yml``.
+        - protect_vault - warn about ``auto_join`` and fapolicyd.
+        - protect_vault - warns if the snapshot agent of OpenBao's chart uses the
+          same prefix.
+        - protect_vault, prove_vault, recover_vault_secrets, diff_vault_snapshots,
+          escrow_vault_snapshot - if the controller has no sandbox, a host of the
+          restore test or a standby node runs it.
+        - recover_vault - ``vault_recovery_takeover``, ``vault_recovery_seal_lost``,
+          ``vault_recovery_server_secrets``, ``vault_recovery_pki_token`` and ``vault_binary``
+          answer the questions about blank hosts. Without a terminal, such a run is
+          a rehearsal by default.
+        - recover_vault - in such a kit, offer to install the release with ``helm``
+          if the StatefulSet is missing. After a takeover, the recovery ends when
+          a Job has stored a snapshot.
+        - recover_vault - recover a StatefulSet with ``OrderedReady``, with or without
+          ``retry_join``. A later pod that has data on its volume stops the recovery.
+        - recover_vault - with ``vault_recovery_takeover=false``, and in a drill,
+          the recovery writes no lock to the store.
+        - recover_vault, fail_over_vault - a restore inspects, stops, starts and unlocks
+          its hosts simultaneously.
+        - recover_vault, recover_vault_quorum - the summary and the record say whether
+          the cluster has backups, and name the command if it has none.
+        - recovery kit - the recoveries, the failover, the proof and the review of
+          the lost window try the kit's earlier logins.
+        - stores - recognize the addresses and the partition of the AWS European Sovereign
+          Cloud.
+        - stores - the option ``agent_proxies`` gives the agents another proxy than
+          the controller. A URL can set ``proxy`` and ``agent_proxy``.
+        - vault_recovery_kit - with ansible-core 2.19 or newer, a playbook that fails
+          in a kit ends with its message, and prints it once. ``-v`` shows the whole
+          result.
+        - vault_server - the unit and the node ID default to ``vault_recovery_service``
+          and ``vault_quorum_node_id``, so a server that is deployed with a kit's
+          inventory is the one that the kit controls.
+        - vault_snapshot - the CronJob's agent is smaller, and needs the module ``lzma``
+          of Python's standard library.
+        - vault_snapshot - without ``vault_snapshot_kubernetes_image``, the CronJob
+          runs the official Python image, with the locked libraries from ConfigMaps.
+          New variables set a mirror of that image, the pull policy, pull secrets,
+          the service account and the resources.
+      release_summary: A recovery kit now rebuilds a cluster on blank hosts or in
+        an empty namespace, and restarts its backups. With an objective of seconds,
+        a recovery loses only those seconds, and can return to any moment. The playbooks
+        work behind a jump host, with ansible-core 2.16 and under ansible-runner.
+        The first drill is one command. See docs/reference/upgrading.md for the steps
+        of an upgrade.
+      security_fixes:
+        - Key shares no longer reach a host's disk in a module's temporary file while
+          ``protect_vault`` makes the escrow snapshot.
+        - protect_vault - destroy the secret ID of a removed node, or report it if
+          its holder is not certain.
+        - rotate_root_ca, recover_ca and ca_issuer - the new root keeps the limits
+          of the old root, such as name constraints and the path length, or the run
+          stops. Check the roots that earlier versions created.
+    fragments:
+      - 1.2.0.yml
+      - ansible-core.yml
+      - ansible-runner.yml
+      - blank-hosts.yml
+      - ca-limits.yml
+      - certificates.yml
+      - cronjob.yml
+      - drill-report.yml
+      - empty-variables-and-quotas.yml
+      - existing-pager.yml
+      - first-drill.yml
+      - internal-modules.yml
+      - kit-assessment.yml
+      - kit-namespace.yml
+      - log-outage.yml
+      - lost-promotion.yml
+      - message.yml
+      - nodes.yml
+      - ordered-pods.yml
+      - pod-selection.yml
+      - pods-recovery-fixes.yml
+      - protect-second-day.yml
+      - proven.yml
+      - raft-log.yml
+      - recovery-engine.yml
+      - restored-copies.yml
+      - sandbox-on-hosts.yml
+      - saved-servers.yml
+      - server-configuration.yml
+      - shell-connection.yml
+      - ssh.yml
+      - upgrade-proof.yml
+    release_date: '2027-01-01'
