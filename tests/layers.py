@@ -175,7 +175,7 @@ PORT_RANGES = {
     **dict.fromkeys(("integration", "logs"), 0),
     **dict.fromkeys(("integration-vault", "integration-extra-vault"), 4),
     **dict.fromkeys(("failover", "pki"), 6),
-    **dict.fromkeys(("sites-vault", "rebuild-vault", "controllers", "variations-sites-vault"), 7),
+    **dict.fromkeys(("sites-vault", "rebuild-vault", "upgrade", "controllers", "variations-sites-vault"), 7),
     **dict.fromkeys(("molecule-alerts", "drills", "other-servers", "oldest-ansible", "newest-ansible", "molecule"), 8),
     **dict.fromkeys(("molecule-vault", "variations-molecule"), 9),
     **dict.fromkeys(("integration-extra", "variations"), 11),
