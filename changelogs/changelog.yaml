@@ -626,6 +626,8 @@ releases:
         - assess_vault, protect_vault, recover_vault, recover_vault_quorum - if the
           controller cannot connect to a node's API, go through the SSH connection
           of its host.
+        - rotate_root_ca - warn of the old issuer's own URLs and settings, which the
+          new root does not inherit.
         - ca_issuer - the option ``old_root`` gives a new root the limits of a lost
           root.
         - deploy_log_pipeline - ``--check`` reports a missing Fluent Bit, a port in

@@ -240,6 +240,16 @@ def test_dry_run_finds_the_refusals_of_later_steps(mount: Mount) -> None:
     assert "intermediates is incomplete" in mount.forecast(tokens["update"], retire=True)
 
 
+def test_dry_run_names_the_settings_that_the_new_root_lacks(mount: Mount) -> None:
+    urls = {"crl_distribution_points": "http://ca.test/old.crl", "ocsp_servers": "http://ca.test/ocsp"}
+    mount.write("issuer/old", issuer_name="old", leaf_not_after_behavior="truncate", **urls)
+    warning = mount.forecast()
+    assert [text for text in (*urls.values(), "truncate") if text not in warning] == []
+    mount.root("new")
+    mount.write("issuer/new", issuer_name="new", leaf_not_after_behavior="truncate", **urls)
+    assert mount.forecast() == ""
+
+
 def test_dry_run_refuses_the_same_names_as_the_role(mount: Mount) -> None:
     names = ("probe.example.com", "vault.test", "A.b.vault.test", "xvault.test", "*.vault.test", "web.a.x", "localhost")
     pki = VaultPki(mount.connect().request, mount.path)

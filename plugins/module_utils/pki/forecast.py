@@ -40,6 +40,7 @@ class Forecast:
             self._require_permission(f"{self._pki.mount}/root/rotate/internal")
         if not self._is_active:
             self._require_permission(f"{self._pki.mount}/config/issuers")
+            self._report_lost_settings()
         has_tasks = self._options["has_activate_tasks"]
         if has_tasks and not dry_run:
             return
@@ -64,6 +65,17 @@ class Forecast:
                 f"{certificate.issuer.rfc4514_string()} signed, not a root. Nothing was changed. Set ca_rotation_mount "
                 "and ca_rotation_old to its root, or use the provider 'files' for a root outside Vault. To replace "
                 "only the intermediate, let the same root sign a new one: the trust stores need no change."
+            )
+
+    def _report_lost_settings(self) -> None:
+        """The settings are not copied, because a URL can serve the certificate or the CRL of the old root."""
+        old = self._old.settings if self._old else ()
+        new = dict(self._new.settings if self._new else ())
+        if lost := " ".join(f"{name}={value}" for name, value in old if name not in new):
+            self._warn(
+                f"{self._options['new']} does not inherit these settings of {self._options['old']}: {lost}. Its "
+                "certificates get the mount's URLs and Vault's defaults. To set its own before the reissue, patch "
+                f"{self._pki.mount}/issuer/{self._options['new']} in ca_rotation_activate_tasks."
             )
 
     def _check_expiry(self, old: Issuer) -> None:

@@ -28,6 +28,7 @@ ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 """Key types of a root and their sizes in bits, chosen for a lifetime of years."""
 
 _ISSUING = "issuing-certificates"
+_URL_SETTINGS = ("issuing_certificates", "crl_distribution_points", "delta_crl_distribution_points", "ocsp_servers")
 
 _BASIC_LIMITS = {"max_path_length", "permitted_dns_domains"}
 """The limits that every version of Vault and OpenBao can give a root."""
@@ -56,6 +57,7 @@ class Issuer:
         key_id: ID of the key, or empty if the mount does not have the key. In that case, the issuer cannot sign.
         revoked: whether the issuer is revoked.
         usage: the operations that Vault allows for the issuer.
+        settings: the name and the value of each setting that differs from that of a new issuer.
     """
 
     id: str
@@ -64,6 +66,7 @@ class Issuer:
     key_id: str
     revoked: bool
     usage: tuple[str, ...]
+    settings: tuple[tuple[str, str], ...] = ()
 
     def is_renewed(self, issuers: Iterable[Issuer]) -> bool:
         """Return whether this is a root, and another root with the same key and subject issues certificates."""
@@ -80,6 +83,13 @@ class Issuer:
     def is_retired(self, issuers: Iterable[Issuer]) -> bool:
         """Return whether `VaultPki.retire` has nothing left to do. `issuers` are all issuers of the mount."""
         return self.revoked or (_ISSUING not in self.usage and self.is_renewed(issuers))
+
+
+def _list_settings(data: Mapping[str, Any]) -> tuple[tuple[str, str], ...]:
+    settings = {name: ",".join(map(str, data[name])) for name in _URL_SETTINGS if data.get(name)}
+    if (behavior := data.get("leaf_not_after_behavior")) not in (None, "", "err"):
+        settings["leaf_not_after_behavior"] = str(behavior)
+    return tuple(settings.items())
 
 
 class VaultPki:
@@ -102,6 +112,7 @@ class VaultPki:
             key_id=data.get("key_id") or "",
             revoked=bool(data.get("revoked")),
             usage=tuple((data.get("usage") or _ISSUING).split(",")),
+            settings=_list_settings(data),
         )
 
     def issuers(self) -> list[Issuer]:
