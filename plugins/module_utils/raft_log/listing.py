@@ -72,6 +72,10 @@ class LogListing:
             lines.append("For the state before an event, set vault_recovery_snapshot to its time.")
         elif self.span:
             lines.append("No events were found in the log that could be read for that time.")
+        elif self.periods:
+            lines.append(
+                "To find the second before a mistake, set vault_snapshot_list_events or --events to an earlier time."
+            )
         return [escape_line(line) for line in lines]
 
     def _add_events(self, archive: Archive, period: Period, since: float, until: float) -> None:

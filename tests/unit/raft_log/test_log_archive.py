@@ -275,7 +275,8 @@ def test_periods_start_with_an_existing_snapshot_and_end_at_a_gap(archive, chain
         chain.name_snapshot(member(end))
     find(tmp_path, 12, 18).unlink()
     summary = summarize(archive, [6, 18])
-    assert summary["table"][-2:] == [
+    assert "vault_snapshot_list_events" in summary["table"][-1]
+    assert summary["table"][-3:-1] == [
         f"Recoverable to any second: 2027-01-04T01:00:00Z/2027-01-04T02:00:00Z in {tmp_path}.",
         f"Recoverable to any second: 2027-01-04T03:00:00Z/2027-01-04T04:00:00Z in {tmp_path}.",
     ]
