@@ -18,6 +18,7 @@ from typing import Any
 from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.charts import duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import get_objective, verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import own_objects
 from lab import Lab, LabError
@@ -153,8 +154,8 @@ def summary(record: dict[str, Any], proof: str) -> list[str]:
 
 def format_with_objective(record: dict[str, Any], name: str) -> str:
     """Return a time of the record and its objective."""
-    met = {True: "met", False: "MISSED", None: "not measured"}[record[f"{name}_met"]]
-    return f"{duration(record[f'{name}_seconds'])} (objective {duration(record[f'{name}_objective_seconds'])}: {met})"
+    measured, objective, _met = get_objective(record, name)
+    return f"{duration(measured)} (objective {duration(objective)}, {verdict(record, name)})"
 
 
 def demo(lab: Lab, progress: Progress) -> None:
