@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the documentation tables of role options, modules, roles, alerts, and host detection rules.
+"""Generate the documentation tables of modules, roles, alerts, and host detection rules.
 
 python -m tools.reference           # write them
 python -m tools.reference --check   # list outdated files, and fail if there are any
@@ -12,9 +12,7 @@ from __future__ import annotations
 import ast
 import re
 import sys
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
@@ -38,45 +36,11 @@ UPGRADING = ROOT / "docs" / "reference" / "upgrading.md"
 BUILDING_BLOCK = "custodes.security_dr.building_block"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 MARKUP = re.compile(r"\b[CVOBIM]\(((?:[^()]|\([^()]*\))*)\)")
-DURATION = re.compile(r" Also accepts a duration, such as V\(\w+\)\.")
 
 
 def markdown(text: str) -> str:
     """Convert a description in Ansible markup to a table cell in Markdown."""
     return MARKUP.sub(r"`\1`", " ".join(text.split())).replace("|", r"\|")
-
-
-def _sentences(description: Any) -> str:
-    return " ".join(description) if isinstance(description, list) else str(description)
-
-
-def _default(option: Mapping[str, Any]) -> str:
-    if option.get("required"):
-        return "**required**"
-    value = option.get("default")
-    if value is None or value in ("", [], {}):
-        return ""
-    return f"`{str(value).lower() if isinstance(value, bool) else value}`"
-
-
-def _names_all_choices(text: str, option: Mapping[str, Any]) -> bool:
-    default = option.get("default")
-    defaults = default if isinstance(default, list) else [default]
-    return all(choice in defaults or f"V({choice})" in text for choice in option.get("choices", ()))
-
-
-def options(role: str) -> str:
-    """Return the table of a role's options, covering all of its entry points."""
-    specs = yaml.safe_load((ROOT / "roles" / role / "meta" / "argument_specs.yml").read_text())["argument_specs"]
-    all_options = {name: option for spec in specs.values() for name, option in (spec.get("options") or {}).items()}
-    rows = ["| option | type | default | description |", "| --- | --- | --- | --- |"]
-    for name, option in all_options.items():
-        text, is_duration = DURATION.subn("", " ".join(_sentences(option["description"]).split()))
-        kind = "[duration](../../docs/reference/glossary.md)" if is_duration else option.get("type", "str")
-        if not _names_all_choices(text, option):
-            text += f" One of {', '.join(f'V({choice})' for choice in option['choices'])}."
-        rows.append(f"| `{name}` | {kind} | {_default(option)} | {markdown(text)} |")
-    return "\n".join(rows) + "\n"
 
 
 def list_modules(*, building_blocks: bool) -> dict[str, str]:
@@ -201,21 +165,12 @@ def regenerate(path: Path) -> str:
         table.__name__: table
         for table in (modules, roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names)
     }
-    generators["options"] = lambda: options(path.parent.name)
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
-    files = [
-        LIST,
-        DETECTION,
-        COVERAGE,
-        ALERTS,
-        RUNBOOKS,
-        UPGRADING,
-        *(path / "README.md" for path in sorted((ROOT / "roles").iterdir())),
-    ]
+    files = [LIST, DETECTION, COVERAGE, ALERTS, RUNBOOKS, UPGRADING]
     outdated = [path for path in files if path.read_text() != regenerate(path)]
     for path in outdated:
         if arguments == ["--check"]:
