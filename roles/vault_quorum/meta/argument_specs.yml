@@ -51,5 +51,5 @@ argument_specs:
         type: raw
         default: 120
       vault_quorum_directory:
-        description: Directory on the controller for the journal, the lock and the records.
+        description: Directory on the controller for the journal, the lock and the records. The default is C(./vault-quorum).
         type: path

@@ -177,10 +177,12 @@ argument_specs:
         type: raw
         default: 120
       vault_recovery_directory:
-        description: Directory on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs its own.
+        description: >-
+          Directory on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs its own.
+          The default is C(./vault-recovery).
         type: path
       vault_recovery_metrics_file:
-        description: File on the controller for node_exporter's textfile collector. Each cluster needs its own.
+        description: File on the controller for node_exporter's textfile collector, in an existing directory. Each cluster needs its own.
         type: str
         default: ""
       vault_recovery_lock_path:
