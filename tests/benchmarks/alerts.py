@@ -30,36 +30,35 @@ from lab.alertmanager import Alertmanager
 from lab.exporter import Exporter
 from lab.prometheus import Prometheus
 from lab.receiver import Receiver
-from lab.situations import HISTORY, RULE_FILES, SITUATIONS, STEP, Situation, Target
+from lab.situations import HISTORY, RULE_FILES, SITUATIONS, STEP, Series, Situation, Target
 
 
 class Replay:
     """The metrics of all situations, as they are at the current time."""
 
-    def __init__(self, situations: Sequence[Situation], seconds: int) -> None:
+    def __init__(self, situations: Sequence[Situation]) -> None:
         self.fault_time = time.time() + HISTORY
-        self.values: dict[Target, dict[str, list[float | None]]] = defaultdict(dict)
+        self.series: dict[Target, list[Series]] = defaultdict(list)
         for series in (series for situation in situations for series in situation.simulate()):
-            values = series.values(self.fault_time, HISTORY // STEP, seconds // STEP + 10)
-            self.values[series.target][series.name] = list(values)
+            self.series[series.target].append(series)
 
     def _read(self, target: Target) -> dict[str, float | None]:
-        step = int(time.time() - self.fault_time + HISTORY) // STEP
-        return {name: values[step] for name, values in self.values[target].items()}
+        step, delay = divmod(time.time() - self.fault_time, STEP)
+        return {
+            series.name: list(series.values(self.fault_time, HISTORY // STEP, int(step) + 1, delay))[-1]
+            for series in self.series[target]
+        }
 
     def scrape(self, path: str) -> str:
         """Return the metrics of the target /CLUSTER/JOB/INSTANCE. An invalid text fails the scrape."""
         values = self._read(Target(*path.split("/")[1:]))
         if not values.pop("up{}"):
             return "this target is down\n"
-        if clock := values.get("node_time_seconds{}"):
-            # Unlike the other values, a clock does not advance in steps.
-            values["node_time_seconds{}"] = clock + (time.time() - self.fault_time) % STEP
         return "".join(f"{name} {value}\n" for name, value in values.items() if value is not None)
 
     def discover(self, address: str) -> str:
         """Return the current targets in the format of file_sd_configs."""
-        targets = [target for target in self.values if self._read(target)["up{}"] is not None]
+        targets = [target for target in self.series if self._read(target)["up{}"] is not None]
         labels = [{**target._asdict(), "__metrics_path__": "/" + "/".join(target)} for target in targets]
         return json.dumps([{"targets": [address], "labels": item} for item in labels])
 
@@ -82,7 +81,7 @@ def measure() -> Iterator[Row]:
     """Yield a row when the alert of a situation arrives."""
     waiting = {case.alert: case for case in SITUATIONS if case.budget <= OBJECTIVE or "--all" in sys.argv}
     seconds = max(case.budget for case in waiting.values()) + 60
-    replay = Replay(list(waiting.values()), seconds)
+    replay = Replay(list(waiting.values()))
     note("The metrics of the targets in the alerts benchmark are simulated.")
     with ExitStack() as stack:
         targets = Path(stack.enter_context(tempfile.TemporaryDirectory()), "targets.json")

@@ -48,8 +48,13 @@ class Series(NamedTuple):
     before: str
     after: str
 
-    def values(self, fault_time: float, steps_before: int, steps_after: int) -> Iterator[float | None]:
-        """Yield one value per STEP, or None if the series does not exist. `fault_time` is in epoch seconds."""
+    def values(
+        self, fault_time: float, steps_before: int, steps_after: int, delay: float = 0
+    ) -> Iterator[float | None]:
+        """Yield one value per STEP, or None if the series does not exist.
+
+        `fault_time` is in epoch seconds. Each sample is taken `delay` seconds after the start of its step.
+        """
         value = 0.0
         for step in range(-steps_before, steps_after):
             *tokens, last = (self.before if step < 0 else self.after).split()
@@ -57,7 +62,7 @@ class Series(NamedTuple):
             if token.startswith("+"):
                 value += float(token[1:]) * STEP
             elif token.startswith("now"):
-                value = fault_time + step * STEP + float(token[3:])
+                value = fault_time + step * STEP + delay + float(token[3:])
             elif token.startswith("fault"):
                 value = fault_time + float(token[5:])
             elif token != "~":
