@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the documentation tables of modules, roles, alerts, and host detection rules.
+"""Generate the documentation tables of roles, alerts, and host detection rules.
 
 python -m tools.reference           # write them
 python -m tools.reference --check   # list outdated files, and fail if there are any
@@ -9,7 +9,6 @@ python -m tools.reference --check   # list outdated files, and fail if there are
 
 from __future__ import annotations
 
-import ast
 import re
 import sys
 from pathlib import Path
@@ -43,22 +42,10 @@ def markdown(text: str) -> str:
     return MARKUP.sub(r"`\1`", " ".join(text.split())).replace("|", r"\|")
 
 
-def list_modules(*, building_blocks: bool) -> dict[str, str]:
-    """Return the short descriptions of the building blocks, or of the other modules."""
-    found = {}
-    for path in sorted((ROOT / "plugins" / "modules").glob("[!_]*.py")):
-        for node in ast.parse(path.read_text()).body:
-            if isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") == "DOCUMENTATION":
-                documentation = yaml.safe_load(ast.literal_eval(node.value))
-                if (BUILDING_BLOCK in documentation["extends_documentation_fragment"]) == building_blocks:
-                    found[path.stem] = markdown(documentation["short_description"])
-    return found
-
-
-def modules() -> str:
-    """Return the table of the modules for users' own tasks."""
-    rows = [f"| `{name}` | {text} |\n" for name, text in list_modules(building_blocks=False).items()]
-    return "| module | |\n| --- | --- |\n" + "".join(rows)
+def list_modules(*, building_blocks: bool) -> list[str]:
+    """Return the names of the building blocks, or of the other public modules."""
+    paths = sorted((ROOT / "plugins" / "modules").glob("[!_]*.py"))
+    return [path.stem for path in paths if (BUILDING_BLOCK in path.read_text()) == building_blocks]
 
 
 def roles() -> str:
@@ -162,8 +149,7 @@ def earlier_names() -> str:
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
     generators = {
-        table.__name__: table
-        for table in (modules, roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names)
+        table.__name__: table for table in (roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names)
     }
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 

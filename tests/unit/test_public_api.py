@@ -145,7 +145,7 @@ def test_a_private_plugin_is_neither_in_the_api_nor_in_the_reference(tmp_path, m
     monkeypatch.setattr(checkout, "files", lambda: public | private)
 
     assert dict(public_api.list_plugins()).keys() == {"module/shown", "filter/shown"}
-    assert reference.list_modules(building_blocks=False).keys() == {"shown"}
+    assert reference.list_modules(building_blocks=False) == ["shown"]
     docs.copy_public_collection(tmp_path)
     collection = tmp_path / "ansible_collections/custodes/security_dr"
     assert {file.relative_to(collection) for file in collection.rglob("*.py")} == public
