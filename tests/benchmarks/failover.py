@@ -12,8 +12,8 @@ large     killed, with 512 MiB of data (OpenBao)
 
 The servers have their default timings, and each playbook opens new ssh connections. The failover starts as soon as site
 A is off, so the longest pause includes no time for a decision. Vault loses every write since its staged snapshot, which
-is taken just before the client starts. The recovery starts with running, empty servers, and like the failover, it waits
-for the lost site to time out. The ratio counts the mean wait for the first election, like benchmarks.recover.
+is taken just before the client starts. The recovery starts with running, empty servers. The ratio counts the mean wait
+for the first election, like benchmarks.recover.
 """
 
 from __future__ import annotations
