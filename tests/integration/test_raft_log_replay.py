@@ -32,10 +32,14 @@ def write(client, name, start):
     for number in range(40):
         client.write_data(f"plain/{name}-{number}", data={"a": "x" * (700_000 if (name, number) == (0, 20) else 9)})
         client.write_data(f"plain/{name}/{number}", data={"a": "b"})
-        start.wait(30)
-        # OpenBao updates a user in a transaction, and rejects all but one of those that overlap.
-        with suppress(VaultError):
-            client.write_data("auth/userpass/users/shared/policies", data={"token_policies": f"policy{name}"})
+        update_shared_user(client, name, start)
+
+
+def update_shared_user(client, name, start):
+    start.wait(30)
+    # OpenBao updates a user in a transaction, and rejects all but one of those that overlap.
+    with suppress(VaultError):
+        client.write_data("auth/userpass/users/shared/policies", data={"token_policies": f"policy{name}"})
 
 
 def test_a_replay_gives_the_servers_own_state(server, tmp_path, monkeypatch):
@@ -82,7 +86,18 @@ def test_a_replay_gives_the_servers_own_state(server, tmp_path, monkeypatch):
     take_snapshot()
     assert compare(*snapshots[0], entries, snapshots[-1][0], tmp_path) is None
 
+    clients = [server.client() for _name in range(4)]
+
+    def race_needs_the_checks():
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(update_shared_user, clients, range(4), [start] * 4))
+        take_snapshot()
+        base, (later, _sha256) = snapshots[-2:]
+        assert compare(*base, entries, later, tmp_path) is None
+        with monkeypatch.context() as patch:
+            patch.setattr(transactions, "_passes", lambda *_arguments: True)
+            return compare(*base, entries, later, tmp_path) is not None
+
     if any(operation.kind == BEGIN for entry in entries for operation in entry.operations):
-        # Without the checks, the state must differ somewhere, or no transaction was rejected in this run.
-        monkeypatch.setattr(transactions, "_passes", lambda *_arguments: True)
-        assert any(compare(*snapshots[0], entries, later, tmp_path) for later, _sha256 in snapshots)
+        # A snapshot shows a rejection only if no accepted update follows it, so race until that happens.
+        assert any(race_needs_the_checks() for _attempt in range(500))
