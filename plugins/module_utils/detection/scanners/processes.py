@@ -46,6 +46,8 @@ MAX_NAMED_BLIND_SPOTS = 20
 """Maximum number of blind spots that name a process."""
 MIN_MINER_SECONDS = 10
 """A process that has used this much CPU time, and half a core on average, is busy enough to be a miner."""
+MAX_QUIET_SECONDS = 3600
+"""In a container, this much CPU time is busy at any age, because a miner may be throttled or may wait at first."""
 
 # fmt: off
 _TEXT_TOOLS = frozenset(f"/usr/bin/{name}" for name in (
@@ -325,9 +327,14 @@ class _ProcessScanner:
         has_other_sign = any(sign.rule != "process.miner_name" and sign.severity != "low" for sign in signs)
         if has_other_sign or self._options.arguments.match(process.command, 1):
             return True
+        return self._is_busy(process)
+
+    def _is_busy(self, process: Process, enough_seconds: float = float("inf")) -> bool:
+        """Return whether all threads together have used half a core on average, or `enough_seconds` of CPU time."""
+        pid = process.pid.partition("/")[0]
         with suppress(OSError, LookupError, ValueError):
-            seconds = self._proc.read_cpu_seconds(process.pid)
-            return seconds >= max(MIN_MINER_SECONDS, self._proc.read_age(process.pid) / 2)
+            needed = min(self._proc.read_age(pid) / 2, enough_seconds)
+            return self._proc.read_cpu_seconds(pid) >= max(MIN_MINER_SECONDS, needed)
         return False
 
     def _is_user_program(self, process: Process) -> bool:
@@ -352,6 +359,9 @@ class _ProcessScanner:
             uid = "unknown"
         location, program = proc.get_path_scope(pid), exe or f"process named {process.name}"
         severity = sign.severity or adjust_severity(sign.rule, location, sign.matched)
+        is_lowered = location == "container" and sign.rule in _SEVERITIES_IN_CONTAINERS
+        if is_lowered and self._is_busy(process, MAX_QUIET_SECONDS):
+            severity = sign.severity
         if sign.rule == "process.library_hijack":
             program = sign.matched  # All children inherit the variable, so the library is the subject.
         subject = f"{location}: {program}" if location else program

@@ -671,3 +671,19 @@ def test_directory_that_pyinstaller_has_not_set_stays_high(tree, tmp_path, case)
     )
     high = [finding.subject for finding in list_hijacks(tree) if finding.severity == "high"]
     assert high == ["/tmp/lib" if case == "second directory" else directory]
+
+
+@pytest.mark.parametrize("exe", ["/tmp/a", "/var/tmp/a", "/dev/shm/a (deleted)"])
+@pytest.mark.parametrize(
+    ("age", "cpu", "severity"), [(300, 290, "high"), (90000, 7200, "high"), (9000, 60, "medium"), (3, 3, "medium")]
+)
+def test_temporary_program_in_a_container_is_high_if_it_is_busy(tree, exe, age, cpu, severity):
+    ticks = os.sysconf("SC_CLK_TCK")
+    tree.process(60, "a", exe, cgroup=f"/docker/{ID}")
+    stat = tree.process(61, "a", exe, cgroup=f"/docker/{ID}") / "stat"
+    fields = stat.read_text().split()
+    fields[13], fields[21] = str(cpu * ticks), "0"
+    stat.write_text(" ".join(fields))
+    (tree.root / "uptime").write_text(f"{age} 0")
+    findings = processes.scan(tree.proc(), Options.from_config({})).findings
+    assert [one.severity for one in findings if one.rule == "process.temporary_executable"] == [severity]
