@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from typing import NamedTuple, Union
 
 from .budgets import Budget
@@ -40,6 +41,7 @@ class Network:
     def __init__(self, root: str) -> None:
         self.root = root
         self._listeners: dict[str, list[Socket]] = {}
+        self._listener_links: dict[str, set[str]] = {}
         self._socket_budget = Budget(MAX_USER_SOCKETS, 0)
         self._socket_problems: list[str] = []
 
@@ -65,6 +67,16 @@ class Network:
             except (OSError, ValueError) as error:
                 problems.append(self._format_read_error(f"net/{protocol}", error))
         return sockets, problems + self._socket_problems
+
+    def list_tcp_listener_links(self, namespace: str, directory: str) -> set[str]:
+        """Return the TCP listeners of a network namespace as "socket:[INODE]". For `directory` see list_connections."""
+        if namespace not in self._listener_links:
+            listeners: list[Socket] = []
+            for protocol in ("tcp", "tcp6"):
+                with suppress(OSError, ValueError):
+                    listeners += self._read_table(protocol, frozenset(), directory)[0]
+            self._listener_links[namespace] = {f"socket:[{socket.inode}]" for socket in listeners}
+        return self._listener_links[namespace]
 
     def list_connections(self, ports: frozenset[int], directory: str = "net") -> tuple[list[Socket], list[str]]:
         """Return established or pending TCP connections to the remote `ports`, and any read errors.

@@ -255,6 +255,15 @@ class Proc:
                     files[entry.name] = os.readlink(entry.path)
         return files
 
+    def has_tcp_listener(self, pid: str) -> bool:
+        """Return whether one of the first open files of a process is a listening TCP socket, also in a container."""
+        sockets = [file for file in self.list_open_files(pid).values() if file.startswith("socket:")]
+        if not sockets:
+            return False
+        namespace = self.read_link(f"{pid}/ns/net")
+        directory = "net" if namespace == self.read_link("self/ns/net") else f"{pid}/net"
+        return not self.network.list_tcp_listener_links(namespace, directory).isdisjoint(sockets)
+
     def has_exited(self, pid: str) -> bool:
         """Return whether a process that had an executable has exited, even if its parent has not collected it."""
         try:

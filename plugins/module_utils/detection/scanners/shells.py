@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find reverse shells, bind shells, and shells that a web or database server has started."""
+"""Find reverse shells, bind shells, and shells that a web, application or database server has started."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 from ..procfs import Proc
+from .applications import ServerFinder
 from .signs import Process, Sign, get_kind
 
 RULE = "process.reverse_shell"
@@ -28,6 +29,7 @@ class ShellChecker:
 
     def __init__(self, proc: Proc) -> None:
         self._proc = proc
+        self._servers = ServerFinder(proc)
         self._shells: list[tuple[Process, str, str]] = []
         self._filters: dict[str, str] = {}
         self._from_network: dict[str, Process] = {}
@@ -96,7 +98,8 @@ class ShellChecker:
         parent, exe = self._proc.find_parent(process.pid)
         # A CGI program can be a shell script, and PostgreSQL runs its archive_command and restore_command in a shell.
         is_cgi = process.kind == "shell" and os.path.normpath("".join(process.arguments[:1])).startswith("/usr/")
-        if get_kind(exe) != "server" or is_cgi:
+        is_server = get_kind(exe) == "server" or self._servers.is_server(parent, exe)
+        if not is_server or is_cgi:
             return
         if not re.match(
             rb"postgres: (?:\S+: )?(?:archiver|startup)\b(?!.*(?:\[local\]|\(\d+\)))", self._proc.read_command(parent)
