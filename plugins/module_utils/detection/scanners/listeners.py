@@ -12,7 +12,7 @@ from __future__ import annotations
 import fnmatch
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, NamedTuple, Optional, Union
 
 from ...base.errors import ConfigError
@@ -23,8 +23,10 @@ from ..network import Owners
 from ..procfs import Proc
 from ..slots import Quota
 from ..sockets import Socket, format_address, format_endpoint
+from . import applications
 from .known_listeners import KNOWN_LISTENERS
 from .origins import Origin, OriginFinder
+from .random_ports import DETAIL, VacatedPorts, format_detail
 from .signs import DELETED, UPDATE_SUFFIX, get_program
 
 ENTRY: Mapping[str, tuple[Kind, Any]] = {
@@ -38,6 +40,7 @@ ENTRY: Mapping[str, tuple[Kind, Any]] = {
 """Fields of an allowlist entry. An entry applies only if all of its fields match."""
 
 _UNKNOWN = "an unknown program"
+_AFTER_ALL_PIDS = 2**31
 
 Network = tuple[int, int, int]
 """Address length in bytes, network address as an integer, and network mask as an integer."""
@@ -161,19 +164,29 @@ def scan(proc: Proc, options: Options, known: Collection[str] = ()) -> Scan:
     """Find listeners that are not allowed. There is one finding per protocol, port, program and user.
 
     Args:
-        known: the listeners in the baseline, as `get_identity` returns them.
+        known: the listeners in the baseline, as `list_records` or `get_identity` returns them.
     """
     open_sockets, blind_spots = proc.network.list_listeners()
     suspects = [
         sock for sock in dict.fromkeys(_select_sockets(proc, open_sockets, options)) if not _is_allowed(sock, options)
     ]
-    findings = _OwnerChecker(proc, options, known, blind_spots).findings(suspects) if suspects else []
+    findings = _OwnerChecker(proc, options, known, open_sockets, blind_spots).findings(suspects) if suspects else []
     return Scan([*options.expired, *findings], blind_spots)
 
 
 def get_identity(key: Sequence[str]) -> str:
     """Return the text by which a baseline records a listener, given the key of its finding."""
     return "{} {}:{} {} (user {})".format(*key)
+
+
+def list_records(finding: Finding) -> list[str]:
+    """Return the entries of a listener for the baseline: its identity, and the detail that outlasts a random port."""
+    identity = get_identity(finding.key)
+    if "address" not in finding.evidence:
+        return [identity]
+    is_wildcard = finding.evidence["address"] in ("0.0.0.0", "::")  # noqa: S104 - only compared
+    detail = format_detail(finding.evidence.get("application_id", ""), is_wildcard=is_wildcard)
+    return [identity, identity + DETAIL + detail]
 
 
 def find_exception(program: str, socket: Socket) -> tuple[str, ...]:
@@ -203,10 +216,15 @@ def _is_allowed(socket: Socket, options: Options) -> bool:
 class _OwnerChecker:
     """Builds findings for sockets that require a lookup of the owning process."""
 
-    def __init__(self, proc: Proc, options: Options, known: Collection[str], blind_spots: list[str]) -> None:
+    def __init__(
+        self, proc: Proc, options: Options, known: Collection[str], sockets: Sequence[Socket], blind_spots: list[str]
+    ) -> None:
         self._proc, self._uses_defaults = proc, options.defaults
         # A baseline of an earlier release can name a replaced program with the suffix of its update.
         self._known = {*known, *(re.sub(rf"{UPDATE_SUFFIX}(?= \(user \d+\)\Z)", "", name) for name in known)}
+        self._vacated = VacatedPorts(self._known, sockets, proc.network.ephemeral_ports())
+        self._get_application = lru_cache(maxsize=64)(partial(applications.identify, proc))
+        self._knows_all_owners = False
         self._entries = [entry for entry in options.entries if entry.needs_owner]
         self._allow = options.allow
         self._origins = OriginFinder(proc)
@@ -230,8 +248,10 @@ class _OwnerChecker:
             self._blind_spots.append(
                 "Cannot identify the processes behind some listening ports: there are too many open files to search."
             )
+        self._knows_all_owners = not (owners.permission_denied or owners.truncated)
         findings = []
-        for socket in sockets:
+        # Older processes usually have lower IDs. They get the vacated ports, so the finding names the newcomer.
+        for socket in sorted(sockets, key=lambda one: int(owners.pid_by_inode.get(one.inode, _AFTER_ALL_PIDS))):
             if not self._quota.admit(socket.uid):
                 continue
             finding = self._check_socket(socket, owners.pid_by_inode.get(socket.inode))
@@ -265,6 +285,8 @@ class _OwnerChecker:
         if any(self._has_origin(pid, one["script"], one["unit"]) for one in general_entries):
             return None
         self._seen.add(key)
+        if self._has_moved(socket, pid, key):
+            return None
         exception = find_exception(program, socket) if self._uses_defaults else ()
         if pid is not None and pid not in self._evidence:
             # Masking a command line is slow, and nearly all listeners with an exception are harmless.
@@ -284,6 +306,16 @@ class _OwnerChecker:
             key,
         )._replace(user=socket.uid, unless_packaged=exception)
 
+    def _has_moved(self, socket: Socket, pid: Optional[str], key: Sequence[str]) -> bool:
+        """Return whether the socket replaces a listener of the baseline that had another random port."""
+        has_no_process = pid is None and (self._knows_all_owners or not socket.inode)
+        is_kernel = has_no_process and not socket.uid
+        if _UNKNOWN in key and not is_kernel:
+            return False
+        application = self._get_application(pid) if pid else ""
+        printable_key = [one_line(part, 4096) for part in key]
+        return self._vacated.claim(printable_key, application, is_wildcard=not any(socket.address))
+
     def _has_origin(self, pid: Optional[str], script: Optional[str], unit: Optional[str]) -> bool:
         if script is None and unit is None:
             return True
@@ -291,7 +323,10 @@ class _OwnerChecker:
         return allowlist.matches_origin(origin, script, unit)
 
     def _describe(self, pid: str) -> dict[str, Any]:
-        return {**self._proc.describe(pid), **self._origins.find(pid).describe()}
+        evidence = {**self._proc.describe(pid), **self._origins.find(pid).describe()}
+        if application := self._get_application(pid):
+            evidence["application_id"] = application
+        return evidence
 
     def _inspect_process(self, pid: Optional[str]) -> tuple[str, str, set[str]]:
         """Return the program and the last name of its file (each after its path scope), and the user's name and ID."""

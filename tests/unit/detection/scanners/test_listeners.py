@@ -281,3 +281,53 @@ def test_imitation_of_an_update_is_not_allowed(tree, exe, user):
     tree.process(60, "x", exe, sockets=[1], user=user)
     tree.socket("tcp", ("0.0.0.0", 80), 1)
     assert scan_single_finding(tree, {"program": "/opt/x"}).severity == "high"
+
+
+def scan_service(
+    root, known=(), ports=(41000,), command="java -jar /opt/a-1.0.jar", uid=0, table="tcp", address="10.0.0.1"
+):
+    """Scan a host with one service. Without a command, the kernel has the sockets."""
+    tree = Tree(root)
+    if command:
+        tree.process(60, "x", f"/usr/bin/{command.split()[0]}", command.split(), uid=uid, sockets=ports)
+    for port in ports:
+        tree.socket(table, (address, port), port, uid=uid)
+    return listeners.scan(tree.proc(), make_options(udp_ephemeral=True), known).findings
+
+
+@pytest.mark.parametrize(
+    ("service", "change", "reported"),
+    [
+        ({}, {}, []),
+        ({"table": "udp6", "address": "::"}, {}, []),
+        ({"command": ""}, {}, []),
+        ({"ports": [8080, 41000]}, {"ports": [8080, 42000]}, []),
+        ({"command": "rpc.mountd", "ports": [700, 41000]}, {"ports": [800, 65000]}, []),
+        ({}, {"command": "java -Xmx1g -jar /opt/a-1.1.jar"}, []),
+        ({"address": "0.0.0.0"}, {"address": "10.0.0.1"}, []),
+        ({}, {"command": "java -jar /opt/b.jar"}, [42000]),
+        ({"command": "rpc.statd"}, {"command": "nc"}, [42000]),
+        ({}, {"uid": 33}, [42000]),
+        ({}, {"table": "udp"}, [42000]),
+        ({}, {"address": "0.0.0.0"}, [42000]),
+        ({"address": "127.0.0.1"}, {"address": "10.0.0.1"}, [42000]),
+        ({"ports": [8080]}, {}, [42000]),
+        ({}, {"ports": [4444]}, [4444]),
+        ({}, {"ports": [41000, 42000]}, [42000]),
+        ({}, {"ports": [42000, 43000]}, [43000]),
+    ],
+)
+def test_random_port_may_change_only_for_the_same_listener(tmp_path, service, change, reported):
+    before = scan_service(tmp_path / "before", **service)
+    known = [record for finding in before for record in listeners.list_records(finding)]
+    after = scan_service(tmp_path / "after", known, **{**service, "ports": [42000], **change})
+    assert [finding.evidence["port"] for finding in after] == reported
+
+
+def test_random_port_of_a_released_baseline_may_change(tmp_path):
+    assert scan_service(tmp_path, ["tcp *:50000 /usr/bin/java (user 0)"]) == []
+
+
+def test_unreadable_process_does_not_get_the_random_port_of_the_kernel(tmp_path, monkeypatch):
+    monkeypatch.setattr(Network, "find_socket_owners", lambda *_arguments: Owners({}, True, False))
+    assert scan_service(tmp_path, ["tcp *:50000 an unknown program (user 0)"])
