@@ -21,6 +21,7 @@ from ..base.errors import ConfigError, CustodesError
 from ..base.secret_values import clean_secret
 from ..base.untrusted import read_response
 from .addresses import normalize_server_name
+from .peer_chain import ChainReader, PeerChain
 
 if TYPE_CHECKING:
     import socket
@@ -79,6 +80,9 @@ class TimedSocket:
         size = self._sock.recv_into(memoryview(buffer)[: None if self.in_body else MAX_HEADER_BYTES - self._received])
         self._received += size
         return size
+
+    def read_chain(self, reader: ChainReader) -> PeerChain:
+        return reader.read(self._sock)
 
     def makefile(self, *_arguments: Any) -> io.BufferedReader:
         return io.BufferedReader(_Reader(self))
@@ -152,6 +156,7 @@ class Response(NamedTuple):
     body: bytes = b""
     retry_after: Optional[float] = None
     date: Optional[str] = None
+    chain: Optional[PeerChain] = None
 
 
 if TYPE_CHECKING:
@@ -175,14 +180,24 @@ def parse_url(url: str, option_path: str) -> Url:
 
 
 def get(url: str, ca_cert: Optional[str], timeout: float) -> Response:
-    """Send a GET request and read only the status. Raises HttpError.
+    """Send a GET request and read only the status, and the chain of an HTTPS server. Raises HttpError.
 
     Args:
         url: in the form that parse_url() accepts.
         ca_cert: a PEM file; None uses the system's CA certificates.
         timeout: time limit for the whole exchange in seconds.
     """
-    return _send(url, _get_status, ca_cert, timeout, None)
+    deadline, peer = Deadline(timeout, timeout), parse_url(url, "url")
+    if peer.scheme != "https":
+        return exchange(peer, _get_status, None, deadline, None)
+    context = _create_tls_context(ca_cert)
+    reader = ChainReader(context)
+
+    def send(sock: TimedSocket, _peer: Url) -> Response:
+        chain = sock.read_chain(reader)
+        return _get_status(sock, peer)._replace(chain=chain)
+
+    return exchange(peer, send, context, deadline, None)
 
 
 def post(
@@ -204,15 +219,16 @@ def fetch(url: str, ca_cert: Optional[str], timeout: float, proxy: Optional[str]
 
 def peer_certificate(
     host: str, port: int, ca_cert: Optional[str], timeout: float, server_name: Optional[str] = None
-) -> bytes:
-    """Return the verified certificate of a server in DER format. Raises HttpError."""
+) -> PeerChain:
+    """Return the verified certificate of a server with its issuers. Raises HttpError."""
     peer, deadline = Url("https", host, port, ""), Deadline(timeout, timeout)
     context = _create_tls_context(ca_cert)
+    reader = ChainReader(context)
     sock = _connect(peer, deadline)
     with _guard(sock, peer, deadline):
         tls_sock = _start_tls(sock, context, peer, server_name or host, deadline)
         with closing(tls_sock):
-            return tls_sock.getpeercert(binary_form=True) or b""
+            return reader.read(tls_sock)
 
 
 def _send(url: str, send_request: _Sender, ca_cert: Optional[str], timeout: float, proxy: Optional[str]) -> Response:

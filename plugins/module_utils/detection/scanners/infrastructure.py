@@ -19,6 +19,7 @@ from ...base.files import read_regular
 from ...base.settings import Kind, read
 from ...net import transport
 from ...net.addresses import normalize_address
+from ...net.peer_chain import PeerChain
 from ..child import Child
 from ..findings import Finding, Scan, create_finding
 
@@ -74,12 +75,13 @@ Target = Union[Probe, Certificate]
 
 
 class Options(NamedTuple):
-    """The servers and certificates to check. `timeout` is in seconds per attempt."""
+    """The servers and certificates to check. `timeout` is in seconds per attempt. `days` applies to the probes."""
 
     timeout: float
     attempts: int
     probes: tuple[Probe, ...]
     certificates: tuple[Certificate, ...]
+    days: float
 
     @property
     def max_duration(self) -> float:
@@ -115,7 +117,7 @@ class Options(NamedTuple):
         for kind, name in keys:
             if keys.count((kind, name)) > 1:
                 raise ConfigError(f"Configuration section 'infrastructure' lists the {kind} {name!r:.100} twice.")
-        return cls(options["timeout"], options["attempts"], tuple(probes), tuple(certificates))
+        return cls(options["timeout"], options["attempts"], tuple(probes), tuple(certificates), options["days"])
 
 
 _OPTIONS: dict[str, tuple[Kind, Any]] = {
@@ -172,7 +174,7 @@ def scan(
     options: Options,
     now: float,
     get: Callable[..., transport.Response] = transport.get,
-    get_certificate: Callable[..., bytes] = transport.peer_certificate,
+    get_certificate: Callable[..., PeerChain] = transport.peer_certificate,
     sleep: Callable[[float], None] = time.sleep,
 ) -> tuple[Scan, str]:
     """Check all targets simultaneously. Return the scan and the state of the log store (one of STATES).
@@ -213,8 +215,9 @@ def _combine_outcomes(options: Options, outcomes: list[Outcome]) -> tuple[Scan, 
     state = "unconfigured"
     if options.probes and options.probes[0].kind == "log_store":
         state = outcomes[0].state
-    findings = [finding for outcome in outcomes for finding in outcome.findings]
-    return Scan(findings, [outcome.blind_spot for outcome in outcomes if outcome.blind_spot]), state
+    # Servers behind one address have the same certificate.
+    findings = {(one.rule, one.key): one for outcome in outcomes for one in outcome.findings}
+    return Scan(list(findings.values()), [outcome.blind_spot for outcome in outcomes if outcome.blind_spot]), state
 
 
 def _format_title(target: Target) -> str:
@@ -232,7 +235,7 @@ def _check_target(
     options: Options,
     now: float,
     get: Callable[..., transport.Response],
-    get_certificate: Callable[..., bytes],
+    get_certificate: Callable[..., PeerChain],
     sleep: Callable[[float], None],
 ) -> Outcome:
     outcome = _make_unknown_outcome(target, "it was not queried")
@@ -241,7 +244,9 @@ def _check_target(
             sleep(RETRY_DELAY_SECONDS)
         try:
             if isinstance(target, Probe):
-                outcome = _evaluate_response(target, get(target.url, target.ca_cert, options.timeout))
+                response = get(target.url, target.ca_cert, options.timeout)
+                outcome = _evaluate_response(target, response)
+                outcome = _add_expiry(outcome, target, response.chain, options, now)
             else:
                 outcome = _check_expiry(target, options.timeout, now, get_certificate)
         except transport.HttpError as error:
@@ -259,6 +264,21 @@ def _evaluate_response(probe: Probe, response: transport.Response) -> Outcome:
     problem = _VAULT_PROBLEM_BY_STATUS.get(status) if probe.type == "vault" else None
     summary = f"{_format_title(probe)} {problem or 'is not ready'} (HTTP {status})."
     return Outcome("unready", findings=(_make_finding("infrastructure.unhealthy", probe, summary, {"status": status}),))
+
+
+def _add_expiry(outcome: Outcome, probe: Probe, chain: Optional[PeerChain], options: Options, now: float) -> Outcome:
+    """Add the finding about the chain of an HTTPS server. The state of the server stays the same."""
+    address = transport.parse_url(probe.url, "url").address
+    has_own_entry = any(one.name == address for one in options.certificates)
+    if chain is None or has_own_entry:
+        return outcome
+    from . import certificates  # noqa: PLC0415 - not needed in every run
+
+    try:
+        findings = certificates.check_server(address, chain, now, options.days)
+    except ValueError as error:
+        return outcome._replace(blind_spot=f"The certificate {address} could not be checked: {error}.")
+    return outcome._replace(findings=(*outcome.findings, *findings))
 
 
 def _evaluate_error(target: Target, error: transport.HttpError) -> Outcome:
@@ -285,8 +305,10 @@ def _make_finding(rule: str, target: Target, summary: str, evidence: dict[str, A
     )
 
 
-def _check_expiry(target: Certificate, timeout: float, now: float, get_certificate: Callable[..., bytes]) -> Outcome:
-    """Check the expiry of a certificate file, or of the certificate of an endpoint. Raises HttpError."""
+def _check_expiry(
+    target: Certificate, timeout: float, now: float, get_certificate: Callable[..., PeerChain]
+) -> Outcome:
+    """Check the expiry of a certificate file, or of the chain of an endpoint. Raises HttpError."""
     from datetime import datetime, timezone  # noqa: PLC0415 - only for runs that check certificates
 
     from . import certificates  # noqa: PLC0415
@@ -295,11 +317,8 @@ def _check_expiry(target: Certificate, timeout: float, now: float, get_certifica
         if target.path is not None:
             times = certificates.read_expiry_dates(read_regular(target.path, transport.MAX_PEM))
         else:
-            times = [
-                certificates.read_not_after(
-                    get_certificate(target.host, target.port, target.ca_cert, timeout, target.server_name)
-                )
-            ]
+            chain = get_certificate(target.host, target.port, target.ca_cert, timeout, target.server_name)
+            times = [one.not_after for one in certificates.read_path(chain)]
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
         return _make_unknown_outcome(target, reason or str(error))
