@@ -107,8 +107,20 @@ class Triage:
 
     def _is_package_link(self, link: str, package: str) -> bool:
         """Return whether the package contains the link, or one of its scripts created the link to enable a unit."""
-        listed = self._database.read(f"{INFO}/{package}.list").split(b"\n") if self._database else []
+        listed = self._list_package_files(package)
         return self._is_recorded_link(link) or any(os.fsencode(name) in listed for name in list_names(link))
+
+    def _list_package_files(self, package: str) -> list[bytes]:
+        if self._database is None:
+            return []
+        if content := self._database.read(f"{INFO}/{package}.list"):
+            return content.split(b"\n")
+        # The list of a package such as libpython3.11-minimal has the architecture in its name.
+        with suppress(OSError):
+            for name in os.listdir(self._reader.root + INFO):
+                if name.startswith(f"{package}:") and name.endswith(".list"):
+                    content += self._database.read(f"{INFO}/{name}")
+        return content.split(b"\n")
 
     def _is_recorded_link(self, link: str) -> bool:
         name = link.removeprefix("/etc/systemd/system/").removeprefix("/etc/systemd/user/")

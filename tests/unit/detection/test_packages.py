@@ -219,3 +219,12 @@ def test_an_aborted_verification_is_a_problem(monkeypatch: pytest.MonkeyPatch) -
     problems: list[str] = []
     assert list(sweep._list_modified("dpkg", problems)) == ["/usr/a"]
     assert "malformed" in problems[0]
+
+
+def test_hooks_of_a_new_python_version_are_accepted(tree: Tree) -> None:
+    file, link = "/etc/python3.13/sitecustomize.py", "/usr/lib/python3.13/sitecustomize.py"
+    tree.file(file, "pass")
+    tree.link(link, file)
+    tree.file(packages.STATUS, f"Package: libpython\nConffiles:\n {file} {md5('pass')}\n")
+    tree.file(f"{packages.INFO}/libpython:amd64.list", f"{file}\n{link}\n")
+    assert find_owning_packages(tree, list_additions(tree, file, link)) == {file: "libpython", link: "libpython"}

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from ...base.errors import ConfigError
 from ...base.settings import read
 from ..inventory import Inventory, Reader, empty_inventory, merge
-from . import accounts, places, privileges, units
+from . import accounts, places, privileges, python_hooks, units
 
 KEYS, SUDOERS = "persistence.authorized_keys", "persistence.sudoers"
 MAX_INCLUDES = 1000
@@ -64,6 +64,7 @@ def scan(reader: Reader, options: Options) -> Inventory:
     return merge(
         inventory,
         Inventory(non_timer_units, all_units.blind_spots, all_units.unscanned_paths),
+        reader.run_once(python_hooks.scan),
         host_accounts.read_errors,
     )
 
