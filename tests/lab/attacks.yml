@@ -139,6 +139,11 @@ techniques:
     - variant: A script whose path only starts like that of a packaged CGI program (simulated server)
       rule: process.server_shell
       run: echo 'sleep 900; exit' > /opt/x.sh; server /usr/sbin/lighttpd sh /usr/../opt/x.sh
+    - variant: A shell as a child of a Python server
+      rule: process.server_shell
+      run: hold "create_server(('127.0.0.1', 8000)); import os; os.system('sleep 900; exit')"
+    - variant: A shell of a Node.js or Java server without a TCP port
+      out_of_scope: It looks like a build job.
     - variant: A web shell file that runs no command during the scan
       out_of_scope: Each deployment changes the web root, and the scan has no malware signatures.
   T1496 Resource Hijacking:
@@ -406,6 +411,10 @@ techniques:
       run: put '[D-BUS Service]' Name=org.x Exec=/opt/implant User=root
     - {variant: A NetworkManager dispatcher script, rule: persistence.hook, subject: /etc/NetworkManager/dispatcher.d/x, run: script}
     - {variant: A logrotate script, rule: persistence.hook, subject: /etc/logrotate.d/x, run: "put '/var/log/x {' postrotate /opt/implant endscript '}'"}
+    - {variant: A `.pth` file, rule: persistence.hook, subject: /usr/lib/python3/dist-packages/x.pth, run: put 'import os'}
+    - {variant: A `usercustomize` package, rule: persistence.hook, subject: /usr/lib/python3/dist-packages/usercustomize/__init__.py, run: put pass}
+    - variant: A Python hook in `__pycache__`, a home directory or a virtual environment
+      out_of_scope: These change in ordinary use.
   T1547.013 XDG Autostart Entries:
     - {variant: A system entry, rule: persistence.hook, subject: /etc/xdg/autostart/x.desktop, run: "put '[Desktop Entry]' Exec=/opt/implant"}
     - {variant: A user's entry, rule: persistence.hook, subject: /home/ops/.config/autostart/x.desktop, run: "put '[Desktop Entry]' Exec=/opt/implant"}

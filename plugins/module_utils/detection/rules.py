@@ -70,11 +70,13 @@ RULES = {
         advice=_PROCESS_ADVICE, false_positives="a tool that searches or monitors for these words",
     ),
     "process.pool_connection": Rule(
-        "high", "T1496", "a connection to a mining pool port",
+        "high", "T1496", "a connection to a mining pool port; medium for a private address",
         advice=_PROCESS_ADVICE, false_positives="a service of your own on such a port",
     ),
     "process.deleted_executable": Rule(
-        "medium", "T1070.004", "the executable of a running process was deleted; info if a package has replaced it",
+        "medium", "T1070.004",
+        "the executable of a running process was deleted; low in a container, unless busy; info if a package has "
+        "replaced it",
         advice="If the program was updated, restart it. If not, investigate. " + _PROCESS_ADVICE,
         false_positives="a program without a package that was not restarted after its update",
     ),
@@ -85,7 +87,8 @@ RULES = {
     ),
     "process.temporary_executable": Rule(
         "high", "T1059",
-        "a program in a temporary, data or world-writable directory; low for a build tool's child and for an AppImage",
+        "a program in a temporary, data or world-writable directory; medium in a container, unless busy; "
+        "low for a build tool's child and for an AppImage",
         advice=_PROCESS_ADVICE, false_positives="installers and tests that run what they have unpacked",
     ),
     "process.kernel_thread_imitation": Rule(
@@ -98,29 +101,32 @@ RULES = {
     ),
     "process.reverse_shell": Rule(
         "critical", "T1059.004",
-        "a shell, an interpreter or a program such as `nc` that connects commands to the network",
+        "a shell, an interpreter or a program such as `nc` that connects commands to the network; high for a shell "
+        "that only has a socket open; info for a packaged server on a socket",
         advice=_PROCESS_ADVICE + " If it is your own service, allow its script or unit in host_detection_allow.",
         false_positives="a script that a socket unit or inetd starts, or that writes to `/dev/tcp`",
     ),
     "process.server_shell": Rule(
         "high", "T1505.003",
-        "a shell, a downloader or a program such as `nc` that a web or database server has started",
+        "a shell, a downloader or a program such as `nc` that a web, application or database server has started",
         advice=_PROCESS_ADVICE, false_positives="an application that runs shell commands",
     ),
     "process.library_hijack": Rule(
         "high", "T1574.006",
         "`LD_PRELOAD` or `LD_AUDIT` with a library that no package owns, or `LD_LIBRARY_PATH` with a temporary "
-        "directory; low for the directory of a PyInstaller program",
+        "directory; low for PyInstaller, an AppImage, and a container's system library",
         advice=_PROCESS_ADVICE, false_positives="profilers and monitoring agents",
     ),
     "process.unusual_executable": Rule(
         "medium", "T1564.001",
-        "a program in a hidden directory, or in a directory of a service account in `/var` or `/srv`",
+        "a program in a hidden directory, or in a directory of a service account in `/var` or `/srv`; low for a "
+        "developer's tool, and in a container unless busy",
         advice=_PROCESS_ADVICE, false_positives="tools that users install; build jobs",
     ),
     "process.temporary_script": Rule(
         "medium", "T1059",
-        "a script in a temporary directory; low in `/tmp` during its first hour, unless it is hidden",
+        "a script in a temporary directory; low in `/tmp`, `/var/tmp`, `/var/cache` and `/run` "
+        "during its first hour, unless it is hidden",
         advice=_PROCESS_ADVICE, false_positives="installers",
     ),
     "process.no_history": Rule(
@@ -139,7 +145,8 @@ RULES = {
         false_positives="tools that developers start",
     ),
     "listener.packet_socket": Rule(
-        "high", "T1040", "a packet socket or raw socket that is in neither the baseline nor the allowlist",
+        "high", "T1040",
+        "a packet or raw socket that is in neither the baseline nor the allowlist; info for a known packaged program",
         advice=_PROCESS_ADVICE, false_positives="an administrator who runs `tcpdump`",
     ),
     "schedule.cron": Rule(
@@ -249,7 +256,7 @@ RULES = {
         advice=_SERVER_ADVICE,
     ),
     "infrastructure.certificate": Rule(
-        "high", "", "a certificate that expires soon or cannot be verified",
+        "high", "", "a certificate of a file or of a server's chain that expires soon or cannot be verified",
         advice="Renew the certificate, and find out why it was not renewed automatically.",
     ),
     "heartbeat.missing": Rule(
