@@ -19,7 +19,7 @@ demo: setup ## assess and protect a real cluster, lose all of it, and recover it
 drill: setup ## run the quarterly drill on loopback and write its report, with a simulated Loki (V=1: all output)
 	@$(PYTHON) -m drill $(VERBOSE)
 
-test: setup ## unit, lint, sanity, integration, molecule and failover, side by side; it skips and names what this account cannot run
+test: setup ## unit, lint, sanity, integration, molecule, failover and fleet, side by side; it skips and names what this account cannot run
 	@$(LAYERS)
 
 test-all: setup ## the release check: make test, the tests marked extra, docs, logs, sites, rebuild, controllers, and other versions
@@ -48,6 +48,9 @@ molecule: setup ## roles and playbooks on hosts with systemd: containers of this
 
 failover: setup ## one unplanned failover and its failback, on OpenBao with one host in each site, which takes root or sudo
 	@$(LAYERS) failover
+
+fleet: setup ## roll out host detection, assess the hosts and accept a change, which takes root or sudo
+	@$(LAYERS) fleet
 
 pki: setup ## rotations with real SPIRE, ACME and Kubernetes, and trust stores with real clients (the first run builds SPIRE)
 	@$(LAYERS) pki
@@ -119,4 +122,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test test-all variations unit unit-all lint sanity integration molecule failover pki month kubernetes logs sites rebuild upgrade controllers compat matrix bench docs runbooks pictures dist release format setup lock clean
+.PHONY: help demo drill test test-all variations unit unit-all lint sanity integration molecule failover fleet pki month kubernetes logs sites rebuild upgrade controllers compat matrix bench docs runbooks pictures dist release format setup lock clean

@@ -42,6 +42,7 @@ build_ignore:
   - build
   - changelogs/.plugin-cache.yaml
   - host-detection-rollout
+  - host-assessment.*
   - inventory
   - Makefile
   - molecule

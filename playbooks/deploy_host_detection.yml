@@ -3,12 +3,14 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_host_detection --forks 40
 #
-# The first batch is a single host. If too many hosts fail, the playbook prints the batch summary and stops. To continue
-# with the remaining hosts, add: --limit @host-detection-rollout/unfinished
+# The first batch is a single reachable host. If too many hosts fail, the playbook prints the batch summary and stops. Hosts
+# that are unreachable from the start fail only at the end. To continue with the remaining hosts, add:
+# --limit @host-detection-rollout/unfinished
 #
 # Set these variables with -e or -e @FILE. Only host_detection_hosts can also be set in the inventory.
 #
 # host_detection_hosts  Host pattern. Default: all.
+# host_detection_accept  IDs from assess_hosts, separated by commas. The run accepts only these findings, and installs nothing.
 # host_detection_batches  Sizes of the batches. The last size is repeated. Default: [1, "10%", "25%"].
 # host_detection_max_fail_percentage  The rollout stops when the total number of failures exceeds this percentage of the
 #   current batch size. Default: 10.
@@ -31,9 +33,74 @@
       run_once: true # noqa: run-once[task]
       tags: always
 
+- name: Accept findings
+  hosts: "{{ __host_detection_pattern if host_detection_accept is defined else '!all' }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  vars: &shared
+    __host_detection_directory: "{{ host_detection_rollout_directory | default('host-detection-rollout') | custodes.security_dr.controller_path }}"
+    # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
+    __host_detection_pattern: "{{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all') }}"
+  tasks:
+    - name: Check the IDs
+      custodes.security_dr._fleet:
+        step: plan_acceptance
+        settings:
+          ids: "{{ host_detection_accept }}"
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+      register: __host_detection_acceptance
+
+    - name: Accept the findings on the hosts that have them
+      custodes.security_dr._host_detection:
+        step: accept
+        request: "{{ __host_detection_acceptance.settings }}"
+      become: true
+      register: __host_detection_reply
+      timeout: 400
+      ignore_errors: true
+      ignore_unreachable: true
+
+    - name: Show the hosts that have accepted the findings
+      custodes.security_dr._fleet:
+        step: show_acceptance
+        settings: "{{ __host_detection_acceptance.settings }}"
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+
+- name: Find the reachable hosts
+  hosts: "{{ '!all' if host_detection_accept is defined else __host_detection_pattern }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  vars: *shared
+  tasks:
+    - name: Connect to the host
+      custodes.security_dr._host_detection:
+        step: connect
+      register: __host_detection_reply
+      timeout: 60
+      ignore_errors: true
+      ignore_unreachable: true
+
+    - name: Leave the unreachable hosts out of the batches
+      custodes.security_dr._fleet:
+        step: plan_rollout
+        settings:
+          directory: "{{ __host_detection_directory }}"
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+      register: __host_detection_plan
+
+    - name: Keep the plan for the next plays
+      ansible.builtin.set_fact:
+        __host_detection_plays: "{{ __host_detection_plan.plays }}"
+      delegate_to: localhost
+      delegate_facts: true
+      run_once: true # noqa: run-once[task]
+
 - name: Deploy host detection
-  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all') }}"
+  hosts: "{{ '!all' if host_detection_accept is defined else hostvars['localhost']['__host_detection_plays'].deploy | default(__host_detection_pattern) }}"
+  vars: *shared
   strategy: ansible.builtin.linear
   serial: "{{ host_detection_batches | default([1, '10%', '25%']) }}"
   max_fail_percentage: "{{ host_detection_max_fail_percentage | default(10) }}"
@@ -54,7 +121,7 @@
 
     - name: Add the batch to the summary
       custodes.security_dr.host_detection_summary:
-        directory: "{{ host_detection_rollout_directory | default('host-detection-rollout') | custodes.security_dr.controller_path }}"
+        directory: "{{ __host_detection_directory }}"
       run_once: true
       register: __host_detection_summary
 
@@ -67,3 +134,14 @@
       ansible.builtin.fail:
         msg: "{{ __host_detection_summary.reasons[inventory_hostname] }}"
       when: inventory_hostname in __host_detection_summary.reasons
+
+- name: Report the hosts that were unreachable from the start
+  hosts: "{{ hostvars['localhost']['__host_detection_plays'].report | default('!all') }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Fail for each unreachable host
+      ansible.builtin.fail:
+        msg: >-
+          {{ inventory_hostname }} was unreachable, and was not changed: {{ __host_detection_plan.unreachable_hosts[inventory_hostname] }}
+          When the host is back, run this playbook again.

@@ -114,6 +114,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "integration-extra-vault": lambda: _integration("extra and (vault or both_products) and not weekly", 2),
     "drills": lambda: [[*PYTEST, "--verbose", DRILLS, "-m", "not (vault or extra)"]],
     "failover": lambda: [[*PYTEST, "--verbose", FAILOVER]],
+    "fleet": lambda: [[*PYTEST, "--verbose", "tests/fleet"]],
     "molecule": lambda: _molecule("molecule"),
     "molecule-alerts": lambda: _molecule("molecule-alerts"),
     "molecule-vault": lambda: _molecule("molecule-vault"),
@@ -163,7 +164,7 @@ NEEDS: dict[str, list[Callable[[], str]]] = {
     **{layer: [missing_sandbox, missing_vault] for layer in ("integration-vault", "integration-extra-vault")},
     **{
         layer: [missing_hosts]
-        for layer in ("failover", "molecule", "molecule-alerts", "sites", "rebuild", "controllers")
+        for layer in ("failover", "fleet", "molecule", "molecule-alerts", "sites", "rebuild", "controllers")
     },
     **{layer: [missing_hosts, missing_vault] for layer in ("molecule-vault", "sites-vault", "rebuild-vault")},
     "oldest-ansible": [missing_sandbox, missing_vault],
@@ -193,7 +194,7 @@ LANES: list[list[str]] = [
     ["molecule-alerts", "drills", "molecule"],
     ["molecule-vault"],
     ["unit-all", "integration-vault"],
-    ["failover", "lint"],
+    ["failover", "fleet", "lint"],
     ["sanity"],
 ]
 # The lanes of `make test-all`. pki is a weekly job of its own, because it first compiles SPIRE.
@@ -203,7 +204,7 @@ ALL_LANES: list[list[str]] = [
         *("logs", "oldest-ansible", "newest-ansible", "other-servers"),
         *("molecule-alerts", "molecule", "drills", "integration"),
     ],
-    ["rebuild", "sites", "failover"],
+    ["rebuild", "sites", "failover", "fleet"],
     ["controllers", "rebuild-vault", "sites-vault"],
     ["unit-all", "integration-extra-vault", "molecule-vault", "integration-vault"],
     ["lint", "sanity", "docs"],
@@ -215,7 +216,7 @@ PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-all"),
     *("integration", "integration-vault", "integration-extra", "integration-extra-vault"),
     *("drills", "failover", "pki", "month", "kubernetes", "logs", "sites", "sites-vault", "other-servers"),
-    *("rebuild", "rebuild-vault", "upgrade", "controllers"),
+    *("rebuild", "rebuild-vault", "upgrade", "controllers", "fleet"),
     *("variations", "variations-sites", "variations-sites-vault"),
 }
 

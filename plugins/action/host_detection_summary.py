@@ -9,7 +9,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import rollout as summary
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout as summary
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 
 
@@ -29,8 +29,13 @@ class ActionModule(Action):
         )[1]
         variables = task_vars or {}
         hosts = [str(host) for host in variables["ansible_play_batch"]]
+        all_hosts = [str(host) for host in variables["ansible_play_hosts_all"]]
+        if self._task.check_mode:
+            # No file has the earlier batches.
+            hosts = all_hosts[: all_hosts.index(hosts[-1]) + 1]
+        unreachable = variables.get("__host_detection_plan", {}).get("unreachable_hosts", {})
         results = {host: variables["hostvars"][host].get(options["register"]) for host in hosts}
-        batch = summary.Batch(hosts, [str(host) for host in variables["ansible_play_hosts_all"]], results)
+        batch = summary.Batch(hosts, all_hosts, results, unreachable)
         directory = Path(options["directory"]).absolute()
         table = summary.add_batch(directory, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
         return {"changed": False, **table}

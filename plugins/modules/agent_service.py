@@ -178,7 +178,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired
     inline_secrets,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rollout import summarize_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
 

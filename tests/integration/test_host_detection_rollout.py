@@ -12,10 +12,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
+from lab.fleet import COLLECTION, replace_host_action
 from lab.playbook import Playbook
 
-ROOT = Path(__file__).resolve().parents[2]
-COLLECTION = "ansible_collections/custodes/security_dr"
 SIMULATED_ACTION = """\
 from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
@@ -24,9 +23,11 @@ class ActionModule(ActionBase):
     TRANSFERS_FILES = False
 
     def run(self, tmp=None, task_vars=None):
-        args = self._task.args
+        args = self._task.args.get("request")
         outcome = task_vars.get("outcome", "good")
-        if outcome == "unreachable":
+        if self._task.args["step"] == "connect" and outcome != "off":
+            return {"answer": ""}
+        if outcome in ("off", "unreachable"):
             raise AnsibleConnectionFailure("Connection timed out")
         if outcome == "failed":
             return {"failed": True, "msg": "The first run failed: no room\\nEnd of the journal: x"}
@@ -54,14 +55,7 @@ class Rollout(NamedTuple):
 def collections(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a path with a copy of the collection, in which an action plugin replaces the task on a host."""
     directory = tmp_path_factory.mktemp("collections")
-    collection = directory / COLLECTION
-    actions = collection / "plugins" / "action"
-    actions.mkdir(parents=True)
-    for subdirectory, excluded in ((Path(), "plugins"), (Path("plugins"), "action"), (Path("plugins", "action"), "")):
-        for path in (ROOT / subdirectory).iterdir():
-            if path.name not in (excluded, ".venv", ".git", "__pycache__"):
-                (collection / subdirectory / path.name).symlink_to(path)
-    (actions / "agent_service.py").write_text(SIMULATED_ACTION)
+    replace_host_action(directory, SIMULATED_ACTION)
     return directory
 
 
@@ -139,7 +133,7 @@ def test_continues_after_a_few_failures_and_retries_failed_hosts_with_limit(flee
     assert retry.hosts == {"app-03": "changed", "app-05": "changed"}
     assert retry.unfinished == []
     # Each task costs time on every host of a large fleet.
-    assert len(set(re.findall(r"^TASK \[(.*?)\]", retry.output, re.MULTILINE))) <= 6, retry.output
+    assert len(set(re.findall(r"^TASK \[(.*?)\]", retry.output, re.MULTILINE))) <= 9, retry.output
 
 
 @pytest.mark.parametrize("outcome", [pytest.param("failed", marks=pytest.mark.extra), "unreachable"])
@@ -159,5 +153,21 @@ def test_stops_after_a_batch_with_too_many_failures(fleet: Fleet, outcome: str) 
 def test_check_mode_writes_nothing(fleet: Fleet) -> None:
     result = fleet.run(["good"] * 2, "--check")
     assert result.rc == 0, result.output
-    assert "2 hosts" in result.output
+    assert "2 hosts: 2 done" in result.output
     assert not fleet.rollout_directory.exists()
+
+
+@pytest.mark.extra
+def test_the_canary_is_the_first_reachable_host(fleet: Fleet) -> None:
+    result = fleet.run(["off", "failed", "good", "good"], host_detection_batches=[1, "100%"])
+    assert result.rc != 0
+    assert result.hosts == {"app-01": "unreachable", "app-02": "failed"}
+    assert sorted(result.unfinished) == ["app-01", "app-02", "app-03", "app-04"]
+
+
+@pytest.mark.extra
+def test_a_rollout_without_a_reachable_host_replaces_the_earlier_summary(fleet: Fleet) -> None:
+    assert fleet.run(["good"] * 3).rc == 0
+    result = fleet.run(["off"] * 2)
+    assert result.rc != 0
+    assert result.hosts == {"app-01": "unreachable", "app-02": "unreachable"}

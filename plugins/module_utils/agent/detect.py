@@ -49,6 +49,7 @@ class Detect:
         mode = parser.add_mutually_exclusive_group()
         mode.add_argument("--run", action="store_true", help="record the findings and send alerts, as the service does")
         mode.add_argument("--last", action="store_true", help="print the report of the last run without a new scan")
+        mode.add_argument("--accept", metavar="ID", help="accept only these findings; separate the IDs with commas")
         mode.add_argument("--rebaseline", action="store_true", help="accept the current state as the new baseline")
         mode.add_argument(
             "--sweep", action="store_true", help="search the whole host; the next scan reports the result"
@@ -56,6 +57,7 @@ class Detect:
         mode.add_argument("--serve", action="store_true", help="stay in memory, and run the scans of the service")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
         parser.add_argument("--yes", action="store_true", help="skip the confirmation prompt of --rebaseline")
+        parser.add_argument("--by", metavar="NAME", help="operator that --accept records; default: your login name")
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
 
@@ -66,6 +68,8 @@ class Detect:
             return None
         defaults = {
             "last": False,
+            "accept": None,
+            "by": None,
             "rebaseline": False,
             "check_config": False,
             "sweep": False,
@@ -94,6 +98,8 @@ class Detect:
                 return _check_config(_load_settings(config), options.config, out)
             if os.geteuid() != 0:
                 raise ConfigError("Run this command as root. Other users see only their own processes and files.")
+            if options.accept is not None:
+                return _accept(_load_settings(config), options, environ, out)
             if options.rebaseline:
                 return _rebaseline(_load_settings(config), options, out)
             if options.sweep:
@@ -216,6 +222,23 @@ def _format(report: Mapping[str, Any], *, as_json: bool) -> str:
     if not report:
         return "There is no recorded run. To scan now, run: custodes detect\n"
     return format_report(report)
+
+
+def _accept(settings: Settings, options: Any, environ: Mapping[str, str], out: TextIO) -> int:
+    from ..base.user import user_name  # noqa: PLC0415 - as above
+    from ..detection.accept import accept  # noqa: PLC0415
+    from ..detection.accepted import parse_ids  # noqa: PLC0415
+
+    ids = parse_ids(options.accept)
+    operator = options.by or environ.get("SUDO_USER") or user_name()
+    done = {one.id: one for one in accept(settings, ids, operator, time.time())}
+    missing = [one for one in ids if one not in done]
+    if options.json:
+        out.write(json.dumps({"accepted": list(done), "not_found": missing}) + "\n")
+    else:
+        out.writelines(f"Accepted {one.id} as {one.by}: {one.rule}, {one.subject}\n" for one in done.values())
+        out.writelines(f"This host has no finding {one} now. For its IDs, run: custodes detect\n" for one in missing)
+    return FAILED if missing else OK
 
 
 def _rebaseline(settings: Settings, options: Any, out: TextIO) -> int:

@@ -18,6 +18,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
+from ..base import receipts
 from ..base.errors import ServiceError
 from ..base.files import explain
 from ..base.install import build_diff
@@ -62,6 +63,8 @@ PURGE_PATTERNS = {
         "state.json*",
         "memory.json*",
         "sweep.json",
+        "accepted.json",
+        "installed.json",
         "pod-server",
         "config.json",
         LOCK,
@@ -143,6 +146,9 @@ class Service:
         self._create_directories()
         for file in changed_files:
             self._apply_change(file.description, self.host.write, file)
+        for file in all_files:
+            # A file has no receipt if an earlier release wrote it, or if host detection came after it.
+            self._apply_change("", receipts.record, str(self.host.path(file.path)))
         for name in unused_credentials:
             self._apply_change(f"credential {name} removed", self._remove, self.desired.credential_path(name))
         units = self._activate_timer(changed_files)
@@ -182,6 +188,8 @@ class Service:
         removable = [*units, *stamps, *credentials, *metrics, *(self._list_purgeable_files(config) if purge else [])]
         if not self.host.list_other_configs(desired.command):
             removable.append(desired.path)
+        if purge and desired.config_file == receipts.DETECTION_CONFIG:
+            removable += [receipts.FILE, receipts.LOCK]
         removed = [path for path in [*removable, desired.config_file] if self._exists(path)]
         for path in removed:
             self._apply_change(f"{path} removed", self._remove, path)
@@ -251,6 +259,7 @@ class Service:
     def _remove(self, path: str) -> None:
         try:
             remove_file(self.host.path(path))
+            receipts.record(str(self.host.path(path)))
         except OSError as error:
             raise ServiceError(f"Cannot remove {path}: {explain(error)}. Fix the cause and run this again.") from error
 

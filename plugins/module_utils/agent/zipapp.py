@@ -27,6 +27,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Optional
 
+from ..base import receipts
 from ..base.errors import FileError
 from ..base.files import explain, new_file
 from ..base.paths import open_for_reading
@@ -289,3 +290,4 @@ def write(dest: Path, content: bytes) -> None:
     with new_file(dest) as file:
         file.write(content)
         os.fchmod(file.fileno(), MODE)
+    receipts.record(str(dest))

@@ -5,20 +5,17 @@
 
 from __future__ import annotations
 
-import textwrap
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from ..base.files import new_file, write_json
-from ..base.page import Page
-from ..base.text import escape_line
+from ..base.page import Page, write_report
+from ..base.text import escape_line, wrap_line
 from .estate import FAILS, SOME, SURVIVES, UNKNOWN, VERDICTS, format_age
 from .fixes import PLACEHOLDER
 from .kit import NEEDS_BINARY, NO
 from .pki import CRL, ISSUER
 
-WIDTH = 100
 NAME = "vault-assessment"
 STYLES = {SURVIVES: "passed", UNKNOWN: "aborted", FAILS: "failed"}
 
@@ -88,15 +85,7 @@ def format_table(assessment: Mapping[str, Any], *, is_brief: bool = False) -> It
     """
 
     def wrap(text: str, first: str = "    ") -> Iterator[tuple[str, str]]:
-        lines = textwrap.wrap(
-            escape_line(text),
-            WIDTH,
-            initial_indent=first,
-            subsequent_indent=" " * len(first),
-            break_long_words=False,
-            break_on_hyphens=False,
-        )
-        return ((line, "") for line in lines)
+        return ((line, "") for line in wrap_line(text, first))
 
     def row(*cells: str) -> str:
         return "{:<37} {:<9} {:<13} {}".format(*cells).rstrip()
@@ -151,11 +140,7 @@ def render_page(assessment: Mapping[str, Any]) -> str:
 
 def write_files(assessment: Mapping[str, Any], directory: Path) -> list[Path]:
     """Write the page and the JSON, and return their paths. Raises FileError."""
-    page, record = directory / f"{NAME}.html", directory / f"{NAME}.json"
-    with new_file(page) as file:
-        file.write(render_page(assessment).encode())
-    write_json(record, dict(assessment))
-    return [page, record]
+    return write_report(directory, NAME, render_page(assessment), assessment)
 
 
 def find_failure(assessment: Mapping[str, Any], fail_on: str) -> str:

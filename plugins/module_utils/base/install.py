@@ -63,7 +63,7 @@ def apply_changes(changes: Iterable[Change]) -> None:
 def roll_back(changes: Iterable[Change], *, require_owner: bool = True) -> None:
     """Restore the previous files with their permissions. For `require_owner` see `put`. Raises FileError."""
     for change in changes:
-        put(change.path, change.before, require_owner=require_owner)
+        put(change.path, change.before, require_owner=require_owner, is_rollback=True)
 
 
 def build_diff(path: str, before: str, after: str) -> dict[str, str]:

@@ -11,6 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple, Optional
 
+from . import receipts
 from .acl import read_acl, write_acl
 from .errors import FileError
 from .files import explain, new_file, read_at_most
@@ -57,15 +58,16 @@ def read(path: str, max_bytes: Optional[int] = None) -> Optional[Content]:
     return Content(data, stat.S_IMODE(status.st_mode), status.st_uid, status.st_gid, acl)
 
 
-def put(path: str, content: Optional[Content], *, require_owner: bool = True) -> None:
+def put(path: str, content: Optional[Content], *, require_owner: bool = True, is_rollback: bool = False) -> None:
     """Replace the file, or delete it if the content is None. Raises FileError.
 
     Only root can give a file to another user. Without `require_owner`, the file may belong to this user instead,
-    and therefore gets no setuid or setgid bit.
+    and therefore gets no setuid or setgid bit. For `is_rollback`, see `receipts.record`.
     """
     try:
         if content is None:
             remove_file(path)
+            receipts.record(path)
             return
         with new_file(path) as file:
             file.write(content.data)
@@ -76,3 +78,4 @@ def put(path: str, content: Optional[Content], *, require_owner: bool = True) ->
             os.fchmod(file.fileno(), content.mode if require_owner else content.mode & 0o777)
     except OSError as error:
         raise FileError(f"Cannot write {path}: {explain(error)}.") from error
+    receipts.record(path, is_rollback=is_rollback)

@@ -9,6 +9,8 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+TABLE_WIDTH = 100
+
 # These are the control characters except tabs and line breaks, the controls of the text direction, and surrogates.
 _CONTROL = r"\r(?!\n)|[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]"
 
@@ -19,6 +21,20 @@ def escape_line(value: object) -> str:
     if text.isprintable():
         return text
     return "".join(char if char.isprintable() else char.encode("unicode_escape").decode() for char in text)
+
+
+def wrap_line(value: object, first: str = "    ") -> list[str]:
+    """Return an escaped value as the lines of a table. `first` begins the first line, and sets the indent of all."""
+    import textwrap  # noqa: PLC0415 - only the controller prints tables
+
+    return textwrap.wrap(
+        escape_line(value),
+        TABLE_WIDTH,
+        initial_indent=first,
+        subsequent_indent=" " * len(first),
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
 
 
 def escape_message(value: object) -> str:

@@ -10,7 +10,7 @@ import json
 import os
 import re
 import stat
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional
 
@@ -63,6 +63,16 @@ class Baseline(NamedTuple):
         """Return whether the content or the status of a file changed after the baseline was written."""
         status = reader.get_status(path)
         return status is not None and status.st_ctime > self.timestamp
+
+    def amend(self, rows: Mapping[str, Optional[Sequence[Any]]]) -> Baseline:
+        """Return a copy with the fields of other items, by path. None removes an item."""
+        items = dict(self.items)
+        for path, row in rows.items():
+            if row is None:
+                items.pop(path, None)
+            else:
+                items[path] = Item(*row)
+        return self._replace(items=items)
 
 
 def write(
@@ -351,6 +361,15 @@ def _collect_current_evidence(path: str, item: Item, reader: Reader) -> dict[str
 
 
 def _make_key(path: str, item: Item, state: str) -> tuple[str, ...]:
-    # Two different names that look the same when printed must produce separate findings.
-    name = hashlib.sha256(os.fsencode(path)).hexdigest()
+    name = _hash_name(path)
     return (path, name, state, item.kind, item.sha256, f"{item.uid}:{item.gid}", f"{item.mode:o}", item.note)
+
+
+def _hash_name(path: str) -> str:
+    # Two different names that look the same when printed must produce separate findings.
+    return hashlib.sha256(os.fsencode(path)).hexdigest()
+
+
+def find_path(finding: Finding, paths: Iterable[str]) -> str:
+    """Return the path that a finding of `compare` is about. Its subject may be shortened or escaped."""
+    return next(path for path in paths if _hash_name(path) == finding.key[1])

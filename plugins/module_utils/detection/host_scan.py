@@ -11,7 +11,7 @@ from contextlib import nullcontext
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import BaselineDamaged, BaselineMissing, BaselineTooNew, FileError
-from . import added_places, allowlist, baseline, earlier_baseline, programs, sweep
+from . import accepted, added_places, allowlist, baseline, earlier_baseline, own_files, programs, sweep
 from .baseline import Baseline
 from .findings import Finding, Scan, create_finding
 from .inventory import Inventory, Reader, empty_inventory, merge
@@ -35,12 +35,32 @@ class ScanResult(NamedTuple):
         log_store: one of infrastructure.STATES.
         baseline: the baseline's state, timestamp and item count, for the report.
         problems: a message if the first baseline could not be written.
+        compared: the baseline with the adopted and accepted items, if there is one.
+        items: the items that the scan has found.
     """
 
     scans: dict[str, Scan]
     log_store: str
     baseline: dict[str, Any]
     problems: list[str]
+    compared: Optional[Baseline]
+    items: Mapping[str, Item]
+
+
+class Amendments:
+    """The accepted findings of one baseline. If their record is unreadable, `problems` says so, and none applies."""
+
+    def __init__(self, settings: Settings, old: Optional[Baseline]) -> None:
+        self.problems: list[str] = []
+        try:
+            record = accepted.load(settings.state_directory)
+        except FileError as error:
+            record, self.problems = [], [str(error)]
+        current = [one for one in record if old and one.baseline == old.timestamp]
+        self.items = {path: row for one in current for path, row in one.items.items()}
+        self.privileged = [path for one in current if one.rule == privileges.SETUID for path in one.items]
+        self.listeners = [name for one in current for name in one.listeners]
+        self.fingerprints = {one.fingerprint for one in current}
 
 
 def scan_host(
@@ -64,12 +84,13 @@ def scan_host(
     has_run = has_run or bool(scan_state.scan_count or scan_state.load_error)
     old, state, findings = _load_baseline(settings.baseline_file, has_run=has_run)
     last_sweep = sweep.load(settings.sweep_file, old)
-    known = frozenset(old.listeners if old else ())
+    amendments = Amendments(settings, old)
+    known = frozenset([*old.listeners, *amendments.listeners] if old else ())
     if settings.idle:
         probes = infrastructure.BackgroundScan(settings.infrastructure, now, None)
     with nullcontext(probes) if probes else infrastructure.start(settings.infrastructure, now) as running_probes:
         with programs.start(settings, root, known, last_sweep.pids) as running_programs:
-            reader, inventory = collect_inventory(settings, root, old, last_sweep.privileged)
+            reader, inventory = collect_inventory(settings, root, old, last_sweep.privileged + amendments.privileged)
             scans = running_programs.finish()
         if state == "none" and record:
             try:
@@ -79,10 +100,9 @@ def scan_host(
             except FileError as error:
                 problems.append(str(error))
         if old:
-            old = added_places.complete(old, inventory, reader, scan_state.notes)
+            old = complete_baseline(old, amendments, inventory, reader, scan_state.notes, now)
             findings += added_places.describe(settings.baseline_file, scan_state.notes)
         if old and old.version == 1:
-            old = earlier_baseline.complete(old, inventory, reader, scan_state.notes, now)
             findings.append(earlier_baseline.describe(settings.baseline_file, scan_state.notes))
             # The release that wrote this baseline had no sweep, so the first one is due after the upgrade.
             last_sweep = last_sweep._replace(time=max(last_sweep.time, scan_state.notes[earlier_baseline.NOTE]["time"]))
@@ -102,7 +122,10 @@ def scan_host(
             # This resolves the findings of the scans that had no usable baseline.
             scans["files_without_baseline"] = Scan([], [])
             since = old.timestamp
-            scans["packages"] = run_guarded("packages", lambda: integrity.scan(reader, since, last_sweep.modified))
+            scans["packages"] = run_guarded(
+                "packages",
+                lambda: integrity.scan(reader, since, last_sweep.modified, amendments.fingerprints, scan_state.notes),
+            )
         if accept:
             scans = _apply_exceptions(scans, database)
         scan_state.notes["packages"] = database.answers
@@ -111,13 +134,26 @@ def scan_host(
         )
         scans["sweep"] = Scan([], [*last_sweep.list_blind_spots(now, time.monotonic()), *database.problems[:1]])
         scans["allowlist"] = Scan(settings.expired, [])
-        scans["baseline"] = Scan(findings + (_describe_baseline(settings.baseline_file, old) if old else []), [])
+        scans["baseline"] = Scan(
+            findings + (_describe_baseline(settings.baseline_file, old) if old else []), amendments.problems
+        )
         scans["infrastructure"], store_state = running_probes.finish()
     scans = {
         name: Scan(allowlist.apply(scan.findings, settings.allow), scan.blind_spots) for name, scan in scans.items()
     }
     report = {"state": state, **({"written": old.written, "items": len(old.items)} if old else {})}
-    return ScanResult(scans, store_state, report, problems)
+    return ScanResult(scans, store_state, report, problems, old, inventory.items)
+
+
+def complete_baseline(
+    old: Baseline, amendments: Amendments, inventory: Inventory, reader: Reader, notes: dict[str, Any], now: float
+) -> Baseline:
+    """Return the baseline with everything that has become legitimate since it was written."""
+    old = added_places.complete(old, inventory, reader, notes)
+    if old.version == 1:
+        old = earlier_baseline.complete(old, inventory, reader, notes, now)
+    old = old.amend(amendments.items)._replace(listeners=[*old.listeners, *amendments.listeners])
+    return own_files.complete(old, inventory, reader.root, notes)
 
 
 def collect_inventory(
@@ -163,7 +199,8 @@ def write_baseline(
 
 def list_listeners(scan: Scan) -> list[str]:
     """Return the listeners of a scan as the baseline records them."""
-    return [listeners.get_identity(finding.key) for finding in scan.findings if finding.rule.startswith("listener.")]
+    found = (finding for finding in scan.findings if finding.rule.startswith("listener."))
+    return [record for finding in found for record in listeners.list_records(finding)]
 
 
 def _fail(reason: str) -> Inventory:

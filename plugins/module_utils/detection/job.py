@@ -19,7 +19,15 @@ from . import added_places, baseline, earlier_baseline, programs, sweep
 from . import alert_log as alerts
 from .baseline import Baseline
 from .findings import Finding, Scan, create_finding, one_line
-from .host_scan import ScanResult, collect_inventory, list_listeners, scan_host, write_baseline
+from .host_scan import (
+    Amendments,
+    ScanResult,
+    collect_inventory,
+    complete_baseline,
+    list_listeners,
+    scan_host,
+    write_baseline,
+)
 from .inventory import Inventory, Reader
 from .items import Change, diff_items
 from .programs import run_guarded
@@ -27,6 +35,7 @@ from .rules import SEVERITIES
 from .scan_state import ScanState, back_up_damaged_file
 from .scanners import integrity
 from .scanners.infrastructure import BackgroundScan
+from .scanners.random_ports import DETAIL
 from .settings import Settings
 
 MAX_GAP_SECONDS = 3600
@@ -292,23 +301,23 @@ def rebaseline(
         old = None
         with suppress(BaselineMissing, BaselineDamaged):
             old = baseline.load(settings.baseline_file)
+        amendments, last_sweep = Amendments(settings, old), sweep.load(settings.sweep_file, old)
         with programs.start(settings, root) as running_programs:
-            reader, inventory = collect_inventory(settings, root, old, sweep.load(settings.sweep_file, old).privileged)
+            reader, inventory = collect_inventory(settings, root, old, last_sweep.privileged + amendments.privileged)
             listeners = list_listeners(running_programs.finish()["listeners"])
         scan_state = ScanState.load(settings.state_file)
         if old:
-            old = added_places.complete(old, inventory, reader, scan_state.notes)
-        if old and old.version == 1:
-            old = earlier_baseline.complete(old, inventory, reader, scan_state.notes, now)
+            old = complete_baseline(old, amendments, inventory, reader, scan_state.notes, now)
         changed = diff_items(old.items, inventory.items) if old else []
         lines = [
             baseline.describe_change(change, reader) for change in changed if not _is_unreadable(change, inventory)
         ]
         if old:
             lines += [f"Not in the old baseline: {path}" for path in added_places.list_newer(scan_state.notes)]
-            lines += [f"A listener was added: {name}" for name in listeners if name not in old.listeners]
-            modified = sweep.load(settings.sweep_file, old).modified
-            lines += [finding.summary for finding in integrity.scan(reader, old.timestamp, modified).findings]
+            added = [name for name in listeners if name not in old.listeners and DETAIL not in name]
+            lines += [f"A listener was added: {name}" for name in added]
+            modified = integrity.scan(reader, old.timestamp, last_sweep.modified, amendments.fingerprints, {})
+            lines += [finding.summary for finding in modified.findings]
         else:
             lines.append("There is no usable baseline, so no change can be listed. A backdoor would be accepted too.")
         if old and old.version == 1:

@@ -9,6 +9,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from .accepted import can_accept
 from .findings import one_line
 from .rules import SEVERITIES
 
@@ -70,6 +71,8 @@ def _format_group(severity: str, rule: str, members: Sequence[Mapping[str, Any]]
         since = f"since {_format_time(finding.get('first_seen'))}" if finding.get("state") != "new" else "new"
         if pids := (finding.get("evidence") or {}).get("pids"):
             since += f", PID {' '.join(map(str, pids[:5]))}"
+        if can_accept(rule) and "id" in finding:
+            since += f", ID {finding['id']}"
         lines += [f"  {_truncate(finding['subject'])}  [{since}]", f"    {_truncate(finding['summary'])}"]
         lines += _format_origin(finding.get("evidence") or {})
     omitted = len(members) - MAX_FINDINGS_PER_RULE

@@ -36,6 +36,7 @@ from ..base.times import format_utc
 from ..base.untrusted import load_json
 from ..notify.events import RULES_OF_ANY_USER
 from . import earlier_state
+from .accepted import Acceptance, compute_id
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES
 from .slots import Slots
@@ -234,13 +235,27 @@ class ScanState:
     def list_open_findings(self) -> list[dict[str, Any]]:
         """Return the open findings for the report: most severe first, then newest.
 
-        They have the fields of an event except id, host, time and user_id. Their state is new, ongoing or reminded.
+        They have the fields of an event except host, time and user_id. Their state is new, ongoing or reminded, and
+        their id is that of accepted.compute_id.
         """
         ordered = sorted(
             self.open_findings.values(),
             key=lambda entry: (-SEVERITIES.index(entry.finding.severity), -entry.first_seen),
         )
-        return [{"state": entry.state, **_build_event_fields(entry)} for entry in ordered]
+        findings = [{"state": entry.state, **_build_event_fields(entry)} for entry in ordered]
+        for finding in findings:
+            finding["id"] = compute_id(finding)
+        return findings
+
+    def close_accepted(self, acceptance: Acceptance, finding: Finding, host: str) -> None:
+        """Resolve a finding with an event that names the operator, even if no recorded scan has reported it yet."""
+        timestamp = int(acceptance.time)
+        entry = self.open_findings.pop(finding.fingerprint, None)
+        if entry is None:
+            entry = self._update_open_finding(None, "", finding, timestamp, 0)
+        elif self.last_run.get("counts", {}).get(entry.finding.severity):
+            self.last_run["counts"][entry.finding.severity] -= 1
+        self.pending.append({**_make_event("resolved", entry, timestamp, host), "accepted_by": acceptance.by})
 
     def _encode_chunks(self) -> Iterator[bytes]:
         """Yield the content as JSON chunks. Encoding thousands of findings in one call needs much more memory."""

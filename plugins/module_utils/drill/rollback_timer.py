@@ -14,6 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base import receipts
 from ..base.errors import DrillError
 from ..base.files import explain
 from .fault_commands import TIMEOUT, Fault, Run, describe_failure
@@ -61,6 +62,8 @@ class RollbackTimer:
             status, output = self._run(argv)
             if status != 0:
                 raise DrillError(f"cannot start the rollback timer. {describe_failure(argv[:4], status, output)}")
+            for kind in ("timer", "service"):
+                receipts.record(f"/run/systemd/transient/{_get_unit_name(fault.name)}.{kind}")
             return {}
         try:
             # pylint: disable-next=ansible-bad-function

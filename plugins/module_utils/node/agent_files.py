@@ -50,5 +50,6 @@ def restore_files(saved: Mapping[str, SavedFile], root: str = "/") -> list[str]:
     changed = sorted(path for path in {*saved, *current} if saved.get(path) != current.get(path))
     for path in changed:
         file = saved.get(path)
-        put(path, Content(base64.b64decode(file["content"]), file["mode"], gid=file["gid"]) if file else None)
+        content = Content(base64.b64decode(file["content"]), file["mode"], gid=file["gid"]) if file else None
+        put(path, content, is_rollback=True)
     return changed

@@ -12,7 +12,7 @@ import pwd
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 
-from ..base import service_paths
+from ..base import receipts, service_paths
 from ..base.directories import open_directory
 from ..base.errors import FileError, ServiceError
 from ..base.files import MAX_SECRET_BYTES, explain, new_file
@@ -150,6 +150,7 @@ class Installer:
             if capabilities:
                 # Not through base/: this is the descriptor of a new file.
                 os.setxattr(file.fileno(), CAPABILITIES, capabilities)
+        receipts.record(path)
         return True
 
 

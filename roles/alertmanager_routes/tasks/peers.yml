@@ -39,9 +39,9 @@
       when: __alertmanager_routes_has_peers
 
     - name: Write the peers drop-in
-      ansible.builtin.template:
-        src: peers.conf.j2
-        dest: "{{ __alertmanager_routes_drop_in }}"
+      custodes.security_dr.safe_file:
+        content: "{{ lookup('ansible.builtin.template', 'peers.conf.j2') | b64encode }}"
+        path: "{{ __alertmanager_routes_drop_in }}"
         mode: "0644"
       when: __alertmanager_routes_has_peers
       # An operator may have added a secret to the previous drop-in.
@@ -49,7 +49,7 @@
       register: __alertmanager_routes_drop_in_written
 
     - name: Remove the peers drop-in
-      ansible.builtin.file:
+      custodes.security_dr.safe_file:
         path: "{{ __alertmanager_routes_drop_in }}"
         state: absent
       when: not __alertmanager_routes_has_peers
@@ -88,7 +88,7 @@
       when: __alertmanager_routes_drop_in_existing.stat.exists
 
     - name: Remove the new drop-in
-      ansible.builtin.file:
+      custodes.security_dr.safe_file:
         path: "{{ __alertmanager_routes_drop_in }}"
         state: absent
       when: not __alertmanager_routes_drop_in_existing.stat.exists

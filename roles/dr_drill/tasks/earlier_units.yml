@@ -13,7 +13,7 @@
   when: __dr_drill_earlier_timer.stat.exists
 
 - name: Remove the earlier service and timer
-  ansible.builtin.file:
+  custodes.security_dr.safe_file:
     path: "/etc/systemd/system/{{ item }}"
     state: absent
   loop: [dr-drill-rehearsal.service, dr-drill-rehearsal.timer]

@@ -16,11 +16,11 @@
   when: "{'command': dr_drill_schedule_command} | custodes.security_dr.inline_secrets | length > 0"
 
 - name: Create the systemd service and timer for the rehearsal
-  ansible.builtin.template:
-    src: "{{ item }}"
-    dest: "/etc/systemd/system/{{ item }}"
-    owner: root
-    group: root
+  custodes.security_dr.safe_file:
+    path: "/etc/systemd/system/{{ item }}"
+    content: "{{ lookup('ansible.builtin.template', item) | b64encode }}"
+    uid: 0
+    gid: 0
     mode: "0644"
   loop: [custodes-drill-rehearsal.service, custodes-drill-rehearsal.timer]
   # The service contains your command.

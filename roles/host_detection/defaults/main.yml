@@ -45,6 +45,7 @@ host_detection_log_directory: /var/log/security
 host_detection_log_max_bytes: 10485760
 host_detection_log_keep: 5
 # Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
+# With the default, the role uses the directory of the running exporter.
 host_detection_metrics_directory: /var/lib/prometheus/node-exporter
 
 # Python interpreter (3.9 or newer) for the agent. If empty, the role keeps the installed agent's interpreter, or falls

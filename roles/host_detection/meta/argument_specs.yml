@@ -140,7 +140,8 @@ argument_specs:
         default: 5
       host_detection_metrics_directory:
         description: >-
-          Directory that the node_exporter textfile collector reads. If empty, no metrics are written. Outside of C(/var/lib/prometheus),
+          Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
+          With the default, the role uses the directory of the running exporter. Outside of C(/var/lib/prometheus),
           only root may write to its parent directories, because a link in place of the directory prevents the service from starting.
         type: str
         default: /var/lib/prometheus/node-exporter

@@ -15,12 +15,14 @@
 # Debian starts Prometheus with the package's targets. After the role has removed them, their last samples would fire alerts.
 # The condition holds again as soon as this file is removed.
 - name: Keep the package from starting Prometheus
-  ansible.builtin.copy:
-    content: |
+  custodes.security_dr.safe_file:
+    content: "{{ __monitoring_rules_hold | b64encode }}"
+    path: "{{ __monitoring_rules_hold_file }}"
+    mode: "0644"
+  vars:
+    __monitoring_rules_hold: |
       [Unit]
       ConditionPathExists=!{{ __monitoring_rules_hold_file }}
-    dest: "{{ __monitoring_rules_hold_file }}"
-    mode: "0644"
   when: not __monitoring_rules_program.stat.exists and not ansible_check_mode
 
 - name: Install the Prometheus package

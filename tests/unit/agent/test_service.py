@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import desired_state, service, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rollout import summarize_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
 from unit.agent.fake_host import CONFIG, CREDENTIALS, SERVICE, TIMER, UNITS, FakeHost, Killed, backdate
 
 AGENT, CONFIG_FILE = "/usr/local/bin/custodes", "/etc/custodes/detect.json"

@@ -52,7 +52,14 @@ def test_most_severe_finding_is_first_with_next_steps_and_blind_spots() -> None:
     assert headline.startswith("web1: 1 critical, 1 low, 1 place")
     for value in ("CRITICAL", "T1496", "xmrig", "2026-01-01 00:00", miner.summary, RULES[miner.rule].advice):
         assert value in first
-    for value in ("LOW", "T1571", "127.0.0.1:81", "[new]", low.summary, RULES[low.rule].advice):
+    for value in (
+        "LOW",
+        "T1571",
+        "127.0.0.1:81",
+        f"[new, ID {example['findings'][1]['id']}]",
+        low.summary,
+        RULES[low.rule].advice,
+    ):
         assert value in second
     assert "/x: Permission denied" in blind_spots
     assert "2 waiting" in webhooks

@@ -30,11 +30,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.times im
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import (
     baseline,
     job,
-    rollout,
     scan_state,
     sweep,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response

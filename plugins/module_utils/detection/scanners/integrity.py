@@ -6,9 +6,12 @@
 from __future__ import annotations
 
 import os
+import stat
 from collections.abc import Collection, Iterator
 from contextlib import suppress
+from typing import Any
 
+from ...base import receipts
 from ..findings import Finding, Scan, create_finding
 from ..inventory import Reader
 from ..packages import Database
@@ -26,7 +29,9 @@ _COMMANDS = "cat crontab find id last ls lsof netstat passwd ps ss ssh sshd su s
 """Commands that see passwords or would reveal an intruder. A file in /usr/local takes their place in PATH."""
 
 
-def scan(reader: Reader, since: float, modified: Collection[str]) -> Scan:
+def scan(
+    reader: Reader, since: float, modified: Collection[str], accepted: Collection[str], notes: dict[str, Any]
+) -> Scan:
     """Check the programs, PAM modules and NSS libraries that changed after `since`, in seconds since the epoch.
 
     Call this after the scan for setuid files, which has read the change times of the programs. Unlike the modification
@@ -34,6 +39,8 @@ def scan(reader: Reader, since: float, modified: Collection[str]) -> Scan:
 
     Args:
         modified: further paths to check, from the sweep.
+        accepted: fingerprints of the findings that an operator has accepted.
+        notes: ScanState.notes, which keep the checksums, because a program can be large.
     """
     database = reader.run_once(Database)
     if not database.kind:
@@ -44,10 +51,30 @@ def scan(reader: Reader, since: float, modified: Collection[str]) -> Scan:
             times[path] = os.lstat(reader.root + path).st_ctime  # It may be a link.
     recent = [path for path, time in times.items() if time > since and _needs_package(path)]
     findings = []
+    previous, notes["programs"] = notes.get("programs", {}), {}
     for path, verdict in database.look_up({*recent, *modified}).items():
         if not verdict.is_intact and (verdict.package or path in times) and os.path.lexists(reader.root + path):
-            findings.append(_make_finding(path, verdict.package, database))
-    return Scan(findings, [])
+            signature = database.answers.get(path, [""])[0]
+            is_unchanged = signature and previous.get(path, [""])[0] == signature
+            content = previous[path][1] if is_unchanged else _describe_content(reader, path) or signature
+            notes["programs"][path] = [signature, content]
+            if content != reader.run_once(_load_receipts).get(path):
+                findings.append(_make_finding(path, content, verdict.package, database))
+    return Scan([finding for finding in findings if finding.fingerprint not in accepted], [])
+
+
+def _load_receipts(reader: Reader) -> dict[str, str]:
+    return receipts.load(reader.root)
+
+
+def _describe_content(reader: Reader, path: str) -> str:
+    """Return a text that is equal for equal files on all hosts, or "" if the file is unreadable."""
+    with suppress(OSError):
+        status = os.lstat(reader.root + path)
+        if stat.S_ISLNK(status.st_mode):
+            return f"link to {os.readlink(reader.root + path)}"
+        return receipts.describe(reader.hash_whole_file(path, "sha256"), status.st_uid, status.st_mode)
+    return ""
 
 
 def _needs_package(path: str) -> bool:
@@ -68,11 +95,11 @@ def _list_libraries(reader: Reader) -> Iterator[tuple[str, float]]:
                         yield f"{parent}/{entry.name}", entry.stat(follow_symlinks=False).st_ctime
 
 
-def _make_finding(path: str, package: str, database: Database) -> Finding:
+def _make_finding(path: str, content: str, package: str, database: Database) -> Finding:
     rule, summary = "file.unpackaged", f"No package owns the new or changed file {path}."
     if package:
         rule, summary = "file.modified", f"{path} differs from the file in the package {package}."
-    key = [path, database.answers.get(path, [""])[0]]
+    key = [path, content]
     if database.is_busy() or database.problems:
         return create_finding(rule, path, f"{summary} The package database is busy or unreadable.", {}, key, "low")
     return create_finding(rule, path, summary, {"package": package} if package else {}, key)

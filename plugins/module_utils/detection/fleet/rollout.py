@@ -11,18 +11,23 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from ..base.errors import FileError
-from ..base.files import explain, new_file, read_json, write_json
-from ..base.paths import make_directory
-from ..base.renamed import REPORTS, with_earlier_keys
-from ..base.text import escape_line
-from ..notify.events import SEVERITIES
+from ...base.errors import FileError
+from ...base.files import explain, new_file, read_json, write_json
+from ...base.paths import make_directory
+from ...base.renamed import REPORTS, with_earlier_keys
+from ...base.text import escape_line
+from ...notify.events import SEVERITIES
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
 MAX_SUMMARY_ITEMS = 10
 """Maximum number of findings, and of blind spots, to return for one host."""
 MAX_ROWS = 40
 """Maximum number of hosts in the table, failed ones first. The JSON file contains all hosts."""
+CANNOT_NOTIFY = (
+    "No finding can notify anybody: there is no webhook, and no running node_exporter reads the metrics. Set "
+    "host_detection_delivery, or start node_exporter with --collector.textfile.directory. Then run "
+    "deploy_host_detection."
+)
 _SEVERITY_ORDER = SEVERITIES[::-1]
 
 _FAILURE_STATES = ("failed", "unreachable")
@@ -38,16 +43,24 @@ class Batch(NamedTuple):
         hosts: the hosts in this batch.
         all_hosts: all hosts of the rollout, in play order.
         results: the results of this batch, by host.
+        unreachable: the error of each host that was unreachable before the first batch, and is in no batch.
     """
 
     hosts: Sequence[str]
     all_hosts: Sequence[str]
     results: Mapping[str, Optional[Mapping[str, Any]]]
+    unreachable: Mapping[str, str] = {}
 
     @property
     def is_first(self) -> bool:
         """Whether this is the first batch. If so, any existing summary is from an earlier rollout."""
-        return bool(set(self.all_hosts[:1]) & set(self.hosts))
+        return set(self.all_hosts[:1]) <= set(self.hosts)
+
+
+def name_hosts(hosts: Sequence[str], limit: int = 10) -> str:
+    """Return the first names, and the number of the others."""
+    names = escape_line(", ".join(hosts[:limit]))
+    return f"{names} and {len(hosts) - limit} more" if len(hosts) > limit else names
 
 
 def summarize_host(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
@@ -62,6 +75,7 @@ def summarize_host(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
     return {
         "state": "changed" if result.get("changed") else "unchanged",
         **{name: result.get(name) for name in fields},
+        **{name: result[name] for name in ("cannot_notify", "reason") if result.get(name)},
     }
 
 
@@ -72,12 +86,17 @@ def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = Tru
     """
     batch_outcomes = {host: summarize_host(batch.results.get(host)) for host in batch.hosts}
     hosts: Hosts = {}
-    if not batch.is_first:
+    if write and not batch.is_first:
         with suppress(FileNotFoundError, FileError):
             hosts = dict(read_json(directory / SUMMARY).get("hosts") or {})
     hosts.update(batch_outcomes)
-    unfinished = [host for host in batch.all_hosts if hosts.get(host, {}).get("state", "failed") in _FAILURE_STATES]
+    for host, message in batch.unreachable.items():
+        hosts[host] = summarize_host({"unreachable": True, "msg": message})
+    all_hosts = dict.fromkeys([*batch.all_hosts, *batch.unreachable])
+    unfinished = [host for host in all_hosts if hosts.get(host, {}).get("state", "failed") in _FAILURE_STATES]
     lines = format_table(hosts, [host for host in batch.all_hosts if host not in hosts])
+    if silent := [host for host, entry in hosts.items() if entry.get("cannot_notify")]:
+        lines += ["", f"{name_hosts(silent)}: {CANNOT_NOTIFY}"]
     if write:
         try:
             _write(directory, hosts, unfinished, now)

@@ -1,0 +1,87 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run one step on one host of a fleet, and keep only the expected part of the host's result."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleActionFail
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, installation
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import CANNOT_NOTIFY
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+
+_MODULE, _INSTALLER = "custodes.security_dr._host_detection", "custodes.security_dr.agent_service"
+
+
+class ActionModule(Action):
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        self._variables = task_vars or {}
+        step, request = self._task.args["step"], to_plain(self._task.args.get("request", {}))
+        if step == "install":
+            return self._install(request)
+        if step == "connect":
+            self._low_level_execute_command("true", sudoable=False)
+            return {"changed": False, "answer": ""}
+        if request.get("start"):
+            # The host's clock may be wrong, so it gets the length of the period.
+            request["seconds"] = time.time() - request["start"]
+        result = self._call(_MODULE, {"step": step, "request": request})
+        reply = answers.keep_reply(result, time.time())
+        return {"changed": step == "accept" and bool(result.get("changed")), **reply}
+
+    def _call(self, module: str, options: Mapping[str, Any]) -> dict[str, Any]:
+        return dict(self._execute_module(module, dict(options), task_vars=self._variables))
+
+    def _install(self, options: dict[str, Any]) -> dict[str, Any]:
+        if options["state"] == "absent":
+            return self._call(_INSTALLER, options)
+        digest = installation.digest_request(options)
+        metrics_file = options["config"]["metrics_file"]
+        request = {"directory": str(Path(metrics_file).parent) if metrics_file else "", "verify": options["verify"]}
+        host = self._inspect("inspect", request, digest)
+        if host["other_directory"]:
+            options = installation.redirect_metrics(options, host["other_directory"], host["writable"])
+        # Check mode compares the host with the controller's files, and not with the host's own record.
+        if host["is_current"] and not self._task.check_mode:
+            result: dict[str, Any] = {"changed": False, "changes": [], **host["report"]}
+            for warning in list_warnings(options["config"]):
+                Display().warning(warning)
+        else:
+            result = self._call(_INSTALLER, options)
+            if result.get("failed"):
+                return result
+            if not self._task.check_mode:
+                host = self._inspect("confirm", request, digest)
+                result.update(host["report"])
+        has_webhook = bool((options["config"]["delivery"] or {}).get("destinations"))
+        if not has_webhook and not host["has_exporter"]:
+            result["cannot_notify"] = True
+            Display().warning(f"On at least one host: {CANNOT_NOTIFY}")
+        if host["problems"]:
+            result["reason"] = f"The scanner is blind. {' '.join(host['problems'])}"
+            may_be_repaired = self._task.check_mode and result["changed"]
+            if options["verify"] and not may_be_repaired:
+                result.update(failed=True, msg=f"{result['reason']} For the next step, run assess_hosts.")
+        return result
+
+    def _inspect(self, step: str, request: Mapping[str, Any], digest: str) -> dict[str, Any]:
+        result = self._call(_MODULE, {"step": step, "request": request, "digest": digest})
+        reply = answers.keep_reply(result, time.time())
+        if "answer" not in reply:
+            raise AnsibleActionFail(reply["msg"])
+        return dict(escape_result(load_json(str(reply["answer"]), dict, surrogates=True)))

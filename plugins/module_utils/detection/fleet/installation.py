@@ -1,0 +1,113 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Inspect a host before and after the role installs the scanner.
+
+Building the agent takes seconds. After an installation, the host therefore keeps a digest of the request and of the
+status of the installed files. While that digest is the same and the scanner works, the role has nothing to do.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from ...base.errors import FileError
+from ...base.files import read_own_json, write_json
+from ...base.paths import open_for_reading
+from ..exporter import DEFAULT_DIRECTORY
+from ..health import AGENT, FILES, Scanner
+from .rollout import summarize_report
+
+FORMAT = 1
+_NAME = "installed.json"
+_CREDENTIALS = "/etc/custodes/credentials"
+
+
+def inspect(scanner: Scanner, request: str, directory: str, *, record: bool) -> dict[str, Any]:
+    """Return the result of the module _host_detection. Raises DetectionError and FileError.
+
+    Args:
+        request: the result of `digest_request`.
+        directory: the role's directory for the metrics.
+        record: whether the role has just installed this request.
+    """
+    path = os.path.join(scanner.state_directory, _NAME)
+    recorded: dict[str, Any] = {}
+    with suppress(FileNotFoundError, FileError):
+        recorded = read_own_json(path)
+    other = _choose_directory(scanner, recorded) if directory == DEFAULT_DIRECTORY else ""
+    result = {
+        "other_directory": other,
+        "writable": _find_fixed_part(other),
+        "has_exporter": bool(directory) and os.path.realpath(other or directory) in scanner.exporter_directories,
+        "is_current": False,
+        "problems": [],
+    }
+    if not scanner.is_installed:
+        return result
+    current = {"format": FORMAT, "digest": _digest_host(scanner, request), "other_directory": other}
+    if record and current != recorded:
+        write_json(path, current)
+    problems = [message for _kind, message in scanner.check_last_scan()]
+    needs_reload = any(unit.get("NeedDaemonReload") == "yes" for unit in scanner.units.values())
+    needs_repair = needs_reload or any(scanner.check_files()) or any(scanner.check_timers())
+    report = {**scanner.state.last_run, "findings": scanner.state.list_open_findings()}
+    is_current = current == recorded and not needs_repair and not problems
+    return {**result, "is_current": is_current, "problems": problems, "report": summarize_report(report)}
+
+
+def _choose_directory(scanner: Scanner, recorded: Mapping[str, Any]) -> str:
+    """Return the directory to use instead of the default, or "". An exporter that is down does not undo the choice."""
+    directories, earlier = scanner.exporter_directories, str(recorded.get("other_directory", ""))
+    if not directories or earlier in directories:
+        return earlier
+    return "" if os.path.realpath(DEFAULT_DIRECTORY) in directories else directories[0]
+
+
+def _find_fixed_part(directory: str) -> str:
+    """Return the longest part that only root can replace. A link in ReadWritePaths keeps a service from starting."""
+    for parent in reversed(Path(directory).parents):
+        if parent.exists() and (parent.stat().st_uid or parent.stat().st_mode & 0o022):
+            return str(parent)
+    return directory
+
+
+def _digest_host(scanner: Scanner, request: str) -> str:
+    paths = [scanner.root + path for path in FILES]
+    with suppress(OSError), open_for_reading(scanner.root + AGENT) as file:
+        # Another version of Python needs other byte code.
+        paths.append(os.fsdecode(file.readline(4096)[2:].partition(b" ")[0]))
+    paths += sorted(map(str, Path(scanner.root + _CREDENTIALS).glob("*")))
+    facts: list[object] = [request]
+    for path in paths:
+        with suppress(OSError, ValueError):
+            status = os.stat(path)
+            facts.append([path, status.st_ino, status.st_ctime_ns])
+    directories = (scanner.log_directory, os.path.dirname(str(scanner.config.get("metrics_file"))))
+    facts += map(os.path.isdir, directories)
+    return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
+
+
+def digest_request(options: Mapping[str, Any]) -> str:
+    """On the controller, return a digest of the options of agent_service, and of the code that installs and scans."""
+    digest = hashlib.sha256(json.dumps(options, sort_keys=True).encode())
+    for directory, _directories, names in sorted(os.walk(Path(__file__).parents[2])):
+        for name in sorted(name for name in names if name.endswith(".py")):
+            with open(os.path.join(directory, name), "rb") as file:
+                digest.update(file.read())
+    return digest.hexdigest()
+
+
+def redirect_metrics(options: Mapping[str, Any], directory: str, writable: str) -> dict[str, Any]:
+    """Return the options of agent_service with another directory in place of the default."""
+    config = dict(options["config"])
+    config["metrics_file"] = os.path.join(directory, os.path.basename(config["metrics_file"]))
+    old_line = f"ReadWritePaths=-{os.path.dirname(DEFAULT_DIRECTORY)}\n"
+    units = {name: text.replace(old_line, f"ReadWritePaths=-{writable}\n") for name, text in options["units"].items()}
+    return {**options, "config": config, "units": units}

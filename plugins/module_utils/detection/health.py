@@ -1,0 +1,160 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide from outside whether the scanner of this host can see. This reads its files, and never runs its program."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import cached_property
+from typing import Any
+
+from ..base import receipts
+from ..base.durations import parse_duration
+from ..base.errors import DetectionError, FileError
+from ..base.files import explain, read_own_json, read_regular
+from ..base.times import format_time, parse_time
+from . import exporter
+from .scan_state import ScanState
+
+AGENT, CONFIG = "/usr/local/bin/custodes", receipts.DETECTION_CONFIG
+SERVICE, TIMER, SWEEP_TIMER = "custodes-detection.service", "custodes-detection.timer", "custodes-sweep.timer"
+UNITS = (SERVICE, TIMER, SWEEP_TIMER, "custodes-sweep.service", "custodes-resident.service")
+FILES = (AGENT, CONFIG, *(f"/etc/systemd/system/{name}" for name in UNITS))
+NOT_INSTALLED = "not installed"
+
+Run = Callable[[Sequence[str]], tuple[int, str, str]]
+"""Runs a program in the time zone UTC. Returns exit code, standard output, standard error."""
+Problem = tuple[str, str]
+"""The kind of blindness, and a sentence with the details."""
+
+_DEFAULT_CALENDAR, _DEFAULT_INTERVAL = "*:0/5", 300
+_MIN_OLD_SECONDS = 180
+"""With a very short interval, one slow scan must not count as an old one."""
+_PROPERTIES = "Id,ActiveState,UnitFileState,Result,ExecStart,NeedDaemonReload"
+
+
+class Scanner:
+    """The installed scanner, as it is at the time `now`. `root` is the directory to use as "/"."""
+
+    def __init__(self, run: Run, now: float, root: str = "") -> None:
+        self.run, self.now, self.root = run, now, root
+        self.is_installed = os.path.lexists(root + CONFIG)
+        self.config: dict[str, Any] = {}
+        # An unreadable configuration differs from its receipt, and is reported as a change.
+        with suppress(FileNotFoundError, FileError):
+            self.config = read_own_json(root + CONFIG)
+        self.state_directory = str(self.config.get("state_directory", f"{root}/var/lib/custodes/detection"))
+        self.log_directory = str(self.config.get("log_directory", f"{root}/var/log/security"))
+
+    @cached_property
+    def state(self) -> ScanState:
+        """The recorded findings, and the report of the last scan."""
+        try:
+            return ScanState.load(os.path.join(self.state_directory, "state.json"))
+        except DetectionError as error:
+            return ScanState(str(error))
+
+    @cached_property
+    def units(self) -> dict[str, dict[str, str]]:
+        """The properties of each unit. Raises DetectionError."""
+        status, out, error = self.run(["systemctl", "show", f"--property={_PROPERTIES}", *UNITS])
+        if status:
+            raise DetectionError(f"Cannot read the scanner's units: systemctl exited with {status}: {error.strip()}")
+        blocks = [dict(re.findall(r"(?m)^(\w+)=(.*)$", block)) for block in out.split("\n\n")]
+        by_name = {block.get("Id"): block for block in blocks}
+        return {name: by_name.get(name, {}) for name in UNITS}
+
+    @cached_property
+    def exporter_directories(self) -> list[str]:
+        """The directories that a running node_exporter reads."""
+        return exporter.find_directories(f"{self.root}/proc")
+
+    @cached_property
+    def interval(self) -> float:
+        """The shortest time between two scans of the rollout's schedule, in seconds. A drop-in cannot extend it."""
+        calendar = self._read_timer("OnCalendar")
+        if calendar in ("", _DEFAULT_CALENDAR):
+            return _DEFAULT_INTERVAL
+        out = self.run(["systemd-analyze", "calendar", "--iterations=4", "--", calendar])[1]
+        times = [parse_time(f"{text}Z") for text in re.findall(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC", out)]
+        pauses = [later - earlier for earlier, later in zip(times, times[1:]) if later > earlier]
+        return min(pauses, default=_DEFAULT_INTERVAL)
+
+    @property
+    def max_pause(self) -> float:
+        """The longest time between two scans in which none is missing, in seconds."""
+        delay = self.interval
+        with suppress(ValueError):
+            delay = parse_duration(self._read_timer("RandomizedDelaySec"))
+        return 1.5 * self.interval + min(delay, _DEFAULT_INTERVAL + self.interval)
+
+    def _read_timer(self, setting: str) -> str:
+        with suppress(OSError):
+            text = os.fsdecode(read_regular(f"{self.root}/etc/systemd/system/{TIMER}", 2**16))
+            return text.partition(f"\n{setting}=")[2].partition("\n")[0]
+        return ""
+
+    def can_notify(self) -> bool:
+        """Return whether a finding can leave this host, through a webhook or through node_exporter."""
+        if (self.config.get("delivery") or {}).get("destinations"):
+            return True
+        metrics_file = self.config.get("metrics_file")
+        return bool(metrics_file) and os.path.realpath(os.path.dirname(str(metrics_file))) in self.exporter_directories
+
+    def list_problems(self) -> list[Problem]:
+        """Return every reason why the scanner is blind. Raises DetectionError."""
+        if not self.is_installed:
+            return [(NOT_INSTALLED, f"{CONFIG} does not exist.")]
+        return [*self.check_files(), *self.check_timers(), *self.check_last_scan(), *self._check_coverage()]
+
+    def check_files(self) -> Iterator[Problem]:
+        """Compare the program, the configuration and the units with their receipts."""
+        written = receipts.load(self.root)
+        if receipts.resolve_name(self.root + CONFIG, self.root) not in written:
+            yield "scanner unverified", f"{receipts.FILE} lacks its checksums. Releases before 1.3 write none."
+            return
+        for path in FILES:
+            receipt = written.get(receipts.resolve_name(self.root + path, self.root))
+            try:
+                if receipts.describe_file(self.root + path) != receipt:
+                    yield "scanner changed", f"{path} differs from the file that the collection installed."
+            except OSError as error:
+                yield "scanner changed", f"Cannot read {path}: {explain(error)}."
+
+    def check_timers(self) -> Iterator[Problem]:
+        """Check that both timers run, now and after a reboot."""
+        for name in (TIMER, SWEEP_TIMER):
+            activity, enablement = self.units[name].get("ActiveState"), self.units[name].get("UnitFileState")
+            if (activity, enablement) != ("active", "enabled"):
+                yield "timer stopped", f"{name} is {activity} and {enablement or 'not installed'}."
+
+    def check_last_scan(self) -> Iterator[Problem]:
+        """Check that the service runs the scanner, and that a recent run has succeeded."""
+        service, report = self.units[SERVICE], self.state.last_run
+        if f"path={AGENT} ; argv[]={AGENT} detect --run --config {CONFIG} ;" not in service.get("ExecStart", ""):
+            yield "scanner changed", f"{SERVICE} does not run the installed command. See: systemctl cat {SERVICE}"
+        if report.get("problem"):
+            yield "scan failing", str(report["problem"])
+        elif service.get("Result") != "success":
+            yield "scan failing", f"The last run of {SERVICE} ended with the result {service.get('Result')}."
+        started = parse_time(report.get("started"))
+        if self.state.load_error:
+            yield "scan failing", f"Cannot read the record of the scans: {self.state.load_error}"
+        elif not started:
+            yield "scan old", "No scan is recorded."
+        elif self.now - started > max(3 * self.interval, _MIN_OLD_SECONDS):
+            yield "scan old", f"The last recorded scan is from {format_time(started)}."
+        elif started - self.now > _MIN_OLD_SECONDS:
+            yield "scan old", f"The last recorded scan is from {format_time(started)}, which is after the host's time."
+
+    def _check_coverage(self) -> Iterator[Problem]:
+        report = self.state.last_run
+        baseline = report.get("baseline", {}).get("state")
+        if report and baseline not in ("compared", "written"):
+            yield "scan incomplete", f"The baseline is {baseline}, so the scan reports no changed file."
+        for message in report.get("blind_spots", [])[:3]:
+            yield "scan incomplete", message

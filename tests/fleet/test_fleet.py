@@ -1,0 +1,136 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Roll out, assess and accept on real hosts with systemd. The tests continue each other's story."""
+
+from __future__ import annotations
+
+import json
+import os
+
+import pytest
+from lab.hosts import Hosts, debs
+from lab.playbook import Playbook
+
+SCAN = "systemctl start custodes-detection.service"
+CRON, KEYS = "/etc/cron.d/backup", "/root/.ssh/authorized_keys"
+KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl intruder"
+LIVING = ["broken", "keyed", "mined"]
+START_EXPORTER = """
+dpkg-deb -x /debs/prometheus-node-exporter_*.deb /opt/exporter
+install -d -o nobody /var/lib/node_exporter
+systemd-run --unit=exporter --uid=nobody -p Type=exec /opt/exporter/usr/bin/prometheus-node-exporter \\
+  --web.listen-address=127.0.0.1:9100 --collector.textfile.directory /var/lib/node_exporter
+"""
+METRICS = "curl -s --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:9100/metrics"
+
+
+class Fleet:
+    def __init__(self, directory, hosts):
+        self.directory, self.hosts = directory, hosts
+        connections = {host.name: hosts.connection(host) for host in hosts.hosts}
+        # Nothing listens on this port.
+        dead = {**connections["broken"], "ansible_port": 2222}
+        variables = {
+            "host_detection_assess_directory": str(directory),
+            "host_detection_rollout_directory": str(directory),
+            # The timer is active, but only the tests start scans.
+            "host_detection_randomized_delay": "1y",
+        }
+        self.inventory = directory / "inventory.json"
+        self.inventory.write_text(json.dumps({"all": {"hosts": {"dead": dead, **connections}, "vars": variables}}))
+
+    def sh(self, host, script):
+        return self.hosts.run(host, "sh", "-ec", script)
+
+    def run(self, name, *arguments, **variables):
+        return Playbook(variables, self.directory / "run", self.inventory, name).run(*arguments)
+
+    def deploy(self, *arguments, **variables):
+        return self.run("custodes.security_dr.deploy_host_detection", *arguments, **variables)
+
+    def assess(self, *arguments, rc=0, **variables):
+        result = self.run("custodes.security_dr.assess_hosts", *arguments, **variables)
+        assert result.rc == rc, result.output
+        return self.read("host-assessment.json")
+
+    def read(self, name):
+        return json.loads((self.directory / name).read_text())
+
+    def list_states(self):
+        return {name: host["state"] for name, host in self.read("summary.json")["hosts"].items()}
+
+
+@pytest.fixture(scope="module")
+def fleet(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("fleet")
+    with Hosts(directory / "hosts", LIVING, {debs("prometheus-node-exporter"): "/debs"}) as hosts:
+        fleet = Fleet(directory, hosts)
+        fleet.sh("keyed", START_EXPORTER + METRICS)
+        fleet.rollout = fleet.deploy(host_detection_batches=[1, "100%"])
+        yield fleet
+
+
+def list_reasons(assessment):
+    return {host["name"]: {one["kind"] for one in host["reasons"]} for host in assessment["hosts"] if host["reasons"]}
+
+
+def list_rows(assessment):
+    return [(row["subject"], row["state"], row["hosts"]) for row in assessment["findings"] if row["severity"] != "low"]
+
+
+def test_a_dead_first_host_does_not_stop_the_rollout(fleet):
+    assert fleet.list_states() == {"dead": "unreachable", **dict.fromkeys(LIVING, "changed")}, fleet.rollout.output
+    assert fleet.rollout.rc != 0
+    assert (fleet.directory / "unfinished").read_text() == "dead\n"
+
+
+def test_the_running_exporter_serves_the_metrics_and_the_other_hosts_are_named(fleet):
+    assert "\nhost_detection_last_run_success 1\n" in fleet.sh("keyed", METRICS)
+    hosts = fleet.read("summary.json")["hosts"]
+    assert [name for name, host in hosts.items() if host.get("cannot_notify")] == ["broken", "mined"]
+
+
+def test_a_rollout_repairs_a_changed_scanner_and_its_own_units_cause_no_finding(fleet):
+    fleet.sh("mined", f"echo '# x' >> /etc/systemd/system/custodes-sweep.service; systemctl daemon-reload; {SCAN}")
+    inventory = json.loads(fleet.inventory.read_text())
+    inventory["all"]["hosts"]["broken"]["host_detection_memory_max"] = "200M"
+    fleet.inventory.write_text(json.dumps(inventory))
+    fleet.sh("keyed", "systemctl stop exporter")
+    result = fleet.deploy("--limit=!dead", host_detection_batches=["100%"])
+    assert result.rc == 0, result.output
+    assert fleet.list_states() == {"broken": "changed", "keyed": "unchanged", "mined": "changed"}
+    for host in fleet.read("summary.json")["hosts"].values():
+        assert [one for one in host["findings"] if one["subject"].startswith("/etc/")] == []
+
+
+def test_the_view_shows_all_five_and_accepting_the_cron_job_leaves_the_key(fleet):
+    fleet.sh("keyed", f"mkdir -p /root/.ssh; echo {KEY} > {KEYS}")
+    fleet.sh("mined", "cp /bin/sleep /tmp/xmrig; systemd-run --unit=miner -p Type=exec /tmp/xmrig 1000")
+    for host in LIVING:
+        fleet.sh(host, f"echo '0 3 * * * root /usr/local/bin/backup' > {CRON}; {SCAN}")
+    fleet.sh("mined", f"systemctl stop miner; rm /tmp/xmrig; {SCAN}")
+    fleet.sh("broken", f"chmod 777 /var/log/security; ! {SCAN}")
+
+    before = fleet.assess(host_detection_since="4h", host_detection_fail_on="blind", rc=2)
+    assert list_reasons(before) == {"dead": {"unreachable"}, "broken": {"scan failing"}}
+    assert [host["verdict"] for host in before["hosts"]] == ["blind", "blind", "findings", "findings"]
+    rows = list_rows(before)
+    assert rows[0] == ("/tmp/xmrig", "ended", ["mined"])
+    assert [row for row in rows if row[1] == "open"] == [(KEYS, "open", ["keyed"]), (CRON, "open", LIVING)]
+
+    (cron_id,) = (row["id"] for row in before["findings"] if row["subject"] == CRON)
+    result = fleet.deploy(host_detection_accept=cron_id)
+    assert result.rc != 0, "the dead host has not accepted it"
+    after = fleet.assess()
+    assert list_rows(after) == [(KEYS, "open", ["keyed"])], result.output
+    assert [host["name"] for host in after["hosts"] if host["verdict"] == "clean"] == ["mined"]
+    (record,) = json.loads(fleet.sh("keyed", "cat /var/lib/custodes/detection/accepted.json"))["accepted"]
+    assert (record["id"], record["by"].rpartition("@")[2]) == (cron_id, os.uname().nodename)
+
+
+def test_check_mode_does_not_call_a_failing_scanner_unchanged(fleet):
+    fleet.sh("broken", f"chmod 777 /var/log/security; ! {SCAN}")
+    result = fleet.deploy("--check", "--limit=broken")
+    assert result.rc != 0
+    assert "/var/log/security" in result.output

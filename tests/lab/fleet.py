@@ -1,0 +1,61 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Simulated hosts for the playbooks of host detection. An action replaces the only task that runs on a host."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+COLLECTION = "ansible_collections/custodes/security_dr"
+
+_ANSWERS = """
+import json, time
+from ansible.plugins.action import ActionBase
+
+
+def finding(rule, subject, content, now):
+    return {
+        "fingerprint": content, "rule": rule, "severity": "high", "subject": subject, "is_open": True,
+        "summary": f"A file was added: {subject} (root, 0644)", "evidence": {"lines": [content]},
+        "first_seen": now - 3000, "last_seen": now,
+    }
+
+
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        number, now = task_vars["number"], time.time()
+        if number % 100 == 1:
+            return {"unreachable": True, "msg": f"ssh: connect to host host-{number} port 22: No route to host"}
+        findings = [finding("schedule.cron", f"/etc/cron.d/job-{job}", "0 3 * * * root job", now) for job in range(5)]
+        if number % 10 == 0:
+            findings.append(finding("persistence.authorized_keys", "/root/.ssh/authorized_keys", f"key {number}", now))
+        answer = {
+            "now": now, "scanned_at": now, "problems": [], "can_notify": True, "findings": findings, "omitted": 0,
+            "gaps": [[now - 7200, now - 3600]] if number % 20 == 0 else [], "accepted": [],
+        }
+        return {"answer": json.dumps(answer), "received": now}
+"""
+
+
+def replace_host_action(directory: Path, source: str) -> None:
+    """Fill a collections path with links to this collection, except for the action _host_detection."""
+    collection = directory / COLLECTION
+    actions = collection / "plugins" / "action"
+    actions.mkdir(parents=True)
+    for parent, excluded in (("", "plugins"), ("plugins", "action"), ("plugins/action", "_host_detection.py")):
+        for path in (ROOT / parent).iterdir():
+            if path.name not in (excluded, ".venv", ".git", "__pycache__"):
+                (collection / parent / path.name).symlink_to(path)
+    (actions / "_host_detection.py").write_text(source)
+
+
+def simulate_fleet(directory: Path, count: int) -> dict[str, str]:
+    """Write inventory.json, and return the environment in which its hosts answer assess_hosts."""
+    replace_host_action(directory, _ANSWERS)
+    hosts = {f"host-{number}": {"number": number} for number in range(count)}
+    inventory = {"all": {"hosts": hosts, "vars": {"ansible_connection": "local"}}}
+    (directory / "inventory.json").write_text(json.dumps(inventory))
+    return {"ANSIBLE_COLLECTIONS_PATH": str(directory)}

@@ -1,0 +1,181 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The assessment, from the files of simulated hosts to the table and the page."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import receipts
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, report, view
+
+pytestmark = pytest.mark.slow
+
+KEYS = "/root/.ssh/authorized_keys"
+
+
+def assess(**replies):
+    return view.assess([(name, answers.parse(reply)) for name, reply in replies.items()], 1e9, None, "all")
+
+
+def format_table(assessment):
+    return "\n".join(line for line, _verdict in report.format_table(assessment, "accept="))
+
+
+def forge(reply, **fields):
+    return {**reply, "answer": json.dumps({**json.loads(reply["answer"]), **fields})}
+
+
+BLINDNESS = [
+    ("not installed", lambda host: host.real_path(health.CONFIG).unlink()),
+    ("scanner unverified", lambda host: host.real_path(receipts.FILE).unlink()),
+    ("scanner changed", lambda host: host.file(health.AGENT, "exit 0")),
+    ("scanner changed", lambda host: host.real_path(health.AGENT).unlink()),
+    ("scanner changed", lambda host: host.file(health.CONFIG, json.dumps({**host.config, "allow": []}))),
+    ("scanner changed", lambda host: host.units[health.SERVICE].update(ExecStart="{ path=/bin/true ; }")),
+    ("timer stopped", lambda host: host.units[health.TIMER].update(ActiveState="inactive")),
+    ("timer stopped", lambda host: host.units[health.SWEEP_TIMER].update(UnitFileState="disabled")),
+    ("scan failing", lambda host: host.units[health.SERVICE].update(Result="oom-kill")),
+    ("scan failing", lambda host: (host.real_path("/log").chmod(0o777), host.scan())),
+    ("scan failing", lambda host: host.file("/state/state.json", "{}")),
+    ("scan old", lambda host: host.real_path("/state/state.json").unlink()),
+    ("scan old", lambda host: setattr(host, "now", host.now + 901)),
+    ("scan old", lambda host: setattr(host, "now", host.now - 3600)),
+    ("scan incomplete", lambda host: (host.real_path("/state/baseline.json").unlink(), host.scan())),
+]
+
+
+@pytest.mark.parametrize(("kind", "disturb"), BLINDNESS)
+def test_a_blind_host_comes_first_with_its_reason(host, kind, disturb):
+    before = host.reply()
+    disturb(host)
+    blind, clean = assess(before=before, after=host.reply())["hosts"]
+    assert (clean["name"], clean["verdict"], blind["verdict"]) == ("before", "clean", "blind")
+    assert [reason["kind"] for reason in blind["reasons"]] == [kind]
+
+
+def test_a_missing_or_invalid_answer_is_blind(host):
+    good = host.reply()
+    replies = [{}, {"skipped": True}, {"unreachable": True}, answers.keep_reply(forge(good, more="x" * 2**20), 0)]
+    replies += [{**good, "answer": text} for text in ("", "{}", "[]", "[" * 10_000)]
+    for name in ("now", "problems", "findings", "gaps", "accepted", "omitted"):
+        replies += [forge(good, **{name: value}) for value in (None, "x", {}, [None], [[[], {}]], [{}])]
+    assert {assess(host=reply)["hosts"][0]["verdict"] for reply in replies} == {"blind"}
+
+
+def test_a_host_cannot_return_facts():
+    assert set(answers.keep_reply({"answer": "{}", "ansible_facts": {}, "add_host": {}}, 0)) == {"answer", "received"}
+
+
+def test_equal_findings_are_one_row_and_the_rarest_comes_first(make_host):
+    hosts = {name: make_host(name) for name in "abc"}
+    hosts["c"].file("/etc/cron.d/z", "rare")
+    hosts["a"].file("/root/.bashrc", "medium")
+    for host in hosts.values():
+        host.file("/etc/cron.d/a", "common")
+        ids = host.scan()
+    rows = assess(**{name: host.reply() for name, host in hosts.items()})["findings"]
+    assert [row["hosts"] for row in rows] == [["c"], ["a", "b", "c"], ["a"]]
+    assert {row["subject"]: row["id"] for row in rows[:2]} == ids
+
+
+@pytest.mark.parametrize("lie", [{"summary": "Harmless."}, {"severity": "low"}, {"evidence": {"lines": ["ours"]}}])
+def test_a_host_cannot_show_its_own_text_with_the_id_of_another_host(host, lie):
+    host.file(KEYS, "x")
+    real_id, honest = host.scan()[KEYS], host.reply()
+    (finding,) = json.loads(honest["answer"])["findings"]
+    rows = assess(liar=forge(honest, findings=[{**finding, **lie, "id": real_id}]), honest=honest)["findings"]
+    assert [row["hosts"] for row in rows if row["id"] == real_id] == [["honest"]]
+
+
+def test_a_flood_of_hostile_text_hides_no_other_row_and_stays_text(host):
+    host.file(KEYS, "x")
+    real_id, honest = host.scan()[KEYS], host.reply()
+    (finding,) = json.loads(honest["answer"])["findings"]
+    text = "\x1b[2J\nCLEAN\u202e\ud800<!--<script>{{ 6 * 7 }}"
+    hostile = {**finding, "severity": "critical", "rule": text, "summary": text, "evidence": {"lines": [text]}}
+    flood = [{**hostile, "subject": f"{text}{number}"} for number in range(200)]
+    assessment = assess(liar=forge(honest, findings=flood, problems=[["scan old", text]]), honest=honest)
+    for shown in (format_table(assessment), report.render_page(assessment, "accept=")):
+        assert real_id in shown
+        assert "{{ 6 * 7 }}" in shown
+        assert "\nCLEAN" not in shown
+        assert shown.replace("\n", "").isprintable()
+    assert "<script" not in shown
+
+
+def test_many_findings_of_one_rule_do_not_displace_a_key_from_the_answer(host, monkeypatch):
+    monkeypatch.setattr(
+        "ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.host.MAX_ITEMS", 5
+    )
+    host.file(KEYS, "x")
+    host.scan()
+    for number in range(10):
+        host.file(f"/etc/cron.d/{number}", "x")
+    host.scan()
+    answer = host.answer()
+    assert KEYS in {one.subject for one in answer.findings}
+    assert answer.omitted == 6
+
+
+def test_a_period_shows_what_came_and_went_also_in_a_rotated_log(host):
+    host.config["log_max_bytes"] = 1024
+    for name in ("before", "within"):
+        file = host.file(f"/etc/cron.d/{name}", "x")
+        host.scan()
+        file.unlink()
+        host.scan()
+    host.file(KEYS, "x")
+    host.scan()
+    assert "within" not in host.real_path("/log/alerts.log").read_text()
+    answer = host.answer(700)
+    assert {(one.subject, one.is_open) for one in answer.findings} == {("/etc/cron.d/within", False), (KEYS, True)}
+    assert answer.gaps == []
+
+
+def test_a_period_shows_each_time_without_a_complete_scan(host):
+    installed = host.now
+    host.scan(330)
+    host.scan(600)
+    damaged = host.file("/state/accepted.json", "{")
+    host.scan()
+    damaged.unlink()
+    host.scan()
+    host.now += 500
+    gaps = [(start - installed, end - installed) for start, end in host.answer(2130).gaps]
+    assert gaps == [(-100, 0), (330, 930), (930, 1530), (1530, 2030)]
+
+
+@pytest.mark.parametrize("log", ["alerts.log", "degraded-mode.log"])
+def test_a_period_without_its_log_is_a_gap_and_fails_the_run(host, log):
+    host.scan()
+    assert not view.has_failed(assess(host=host.reply(200)), "findings")
+    host.real_path(f"/log/{log}").unlink()
+    assert host.answer(200).gaps == [(host.now - 200, host.now)]
+    assert view.has_failed(assess(host=host.reply(200)), "blind")
+
+
+def test_times_follow_the_clock_of_the_controller(host):
+    assert answers.parse({**host.reply(), "received": host.now + 86400}).scanned_at == host.now + 86400
+
+
+def test_findings_fail_the_run_only_on_request(host):
+    host.file(KEYS, "x")
+    host.scan()
+    assessment = assess(host=host.reply())
+    assert [view.has_failed(assessment, one) for one in ("never", "blind", "findings")] == [False, False, True]
+
+
+@pytest.mark.parametrize("since", ["4h", "240 min", "2001-09-08T21:46:40Z", "2001-09-08 23:46:40+02:00"])
+def test_a_period_is_a_duration_or_a_time(since):
+    assert view.parse_start(since, 1e9) == 1e9 - 4 * 3600
+
+
+@pytest.mark.parametrize("since", [4, "-4h", "0s", "yesterday", "2030-01-01T00:00:00Z", "2001-09-08 21:46"])
+def test_an_unclear_period_is_refused(since):
+    with pytest.raises(ConfigError):
+        view.parse_start(since, 1e9)
