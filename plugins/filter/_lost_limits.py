@@ -11,9 +11,6 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.certificates import parse_certificate
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.limits import describe_lost_limits
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import split_bundle
 
 DOCUMENTATION = r"""
 name: _lost_limits
@@ -56,6 +53,8 @@ _value:
 
 def lost_limits(new: str, old: str, trusted: str = "", scan: Sequence[Mapping[str, Any]] = ()) -> list[str]:
     """Return a sentence or an empty string for each old root."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.pki.limits import describe_lost_limits
+
     try:
         roots = [old] if old else _find_used_roots(trusted, scan)
         return [describe_lost_limits(root, new) for root in roots]
@@ -65,6 +64,9 @@ def lost_limits(new: str, old: str, trusted: str = "", scan: Sequence[Mapping[st
 
 def _find_used_roots(trusted: str, scan: Sequence[Mapping[str, Any]]) -> list[str]:
     # Match by name, because the certificates of a lost CA may have expired.
+    from ansible_collections.custodes.security_dr.plugins.module_utils.pki.certificates import parse_certificate
+    from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots import split_bundle
+
     issuers = {link["issuer"] for endpoint in scan for link in endpoint.get("chain") or ()}
     roots = []
     for pem in split_bundle(trusted.encode(errors="replace"), "the trust store").values():

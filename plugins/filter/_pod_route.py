@@ -13,8 +13,6 @@ from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter._pods import pods
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_route import find_route
 
 DOCUMENTATION = r"""
 name: _pod_route
@@ -53,6 +51,9 @@ _value:
 
 def pod_route(options: Mapping[str, Any], long: object, short: object) -> dict[str, Any]:
     """Return the options to add. Only `short` replaces an address without pods. Raises CustodesError."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_route import find_route
+
     own = options.get("kubernetes")
     selected = pods(own or long, short)
     has_direct_address = options.get("url") and not own and not short

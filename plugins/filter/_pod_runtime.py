@@ -14,10 +14,7 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.zipapp import pack_pod_libraries
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pod_job import IMAGE, PYTHON
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.wheels import download_pure
 
 DOCUMENTATION = r"""
 name: _pod_runtime
@@ -57,6 +54,10 @@ def _iter_files(bundle: str) -> Iterator[tuple[str, bytes]]:
 
 def pod_runtime(wheels: str) -> dict[str, Any]:
     """Return the image and the libraries."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.agent.zipapp import pack_pod_libraries
+    from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pod_job import IMAGE, PYTHON
+    from ansible_collections.custodes.security_dr.plugins.plugin_utils.wheels import download_pure
+
     try:
         bundle = download_pure(PYTHON, controller_path(wheels) if wheels else "")
     except FileError as error:

@@ -8,11 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.restore_test_settings import (
-    PREFIX,
-    describe_units,
-)
-
 DOCUMENTATION = r"""
 name: _restore_test_units
 short_description: Return the systemd units of the restore test
@@ -46,6 +41,11 @@ _value:
 
 def restore_test_units(variables: Mapping[str, Any], documentation: str) -> dict[str, str]:
     """Return the units. Raises ConfigError."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.protection.restore_test_settings import (
+        PREFIX,
+        describe_units,
+    )
+
     return describe_units({PREFIX + name: value for name, value in variables.items()}, documentation).format_all()
 
 

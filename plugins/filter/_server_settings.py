@@ -9,7 +9,6 @@ from collections.abc import Callable
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration, is_true
 
 DOCUMENTATION = r"""
 name: _server_settings
@@ -47,6 +46,8 @@ _value:
 
 def server_settings(text: str | None, name: str) -> dict[str, Any]:
     """Return the settings."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration, is_true
+
     try:
         config, problem = Configuration.parse(str(text or ""), name), ""
     except VaultConfigError as error:

@@ -9,8 +9,6 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
-
 DOCUMENTATION = r"""
 name: comparison_page
 short_description: Render the result of vault_secrets_compare as an HTML page
@@ -42,6 +40,8 @@ _value:
 
 def comparison_page(result: Mapping[str, Any]) -> str:
     """Return the page."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
+
     template = page.Page(Path(page.__file__).parents[1] / "offline" / "comparison.html.j2")
     return template.render(f"Comparison of {result['cluster']['name']} with a snapshot", result=result)
 

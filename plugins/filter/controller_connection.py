@@ -43,18 +43,19 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import (
-    CLIENT_PAIR,
-    SOURCES,
-    list_set,
-    read_option,
-)
 
 _PATHS = ("ca_cert", "cacert", "cert_auth_public_key", "cert_auth_private_key", "token_path")
 
 
 def controller_connection(options: Any, *, environment: bool = True) -> Any:
     """Return the options with absolute paths. Invalid options stay for the module to refuse. Raises ValueError."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import (
+        CLIENT_PAIR,
+        SOURCES,
+        list_set,
+        read_option,
+    )
+
     if isinstance(options, list):
         return [controller_connection(item, environment=environment) for item in options]
     if not isinstance(options, Mapping):

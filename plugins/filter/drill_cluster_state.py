@@ -9,8 +9,6 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.dr_cluster import read_state
-
 DOCUMENTATION = r"""
 name: drill_cluster_state
 short_description: Read the state of the DR cluster that a drill has saved
@@ -45,6 +43,8 @@ _value:
 
 def drill_cluster_state(path: str, initial: Mapping[str, Any]) -> dict[str, Any]:
     """Return the saved state. Raises FileError if the file is damaged or has an unknown version."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.drill.dr_cluster import read_state
+
     return dict(read_state(Path(path)) or initial)
 
 

@@ -8,9 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings
-
 DOCUMENTATION = r"""
 name: drill_fault_options
 short_description: Return the options of the fault of a drill part
@@ -49,6 +46,9 @@ _value:
 
 def drill_fault_options(part: str, settings: Mapping[str, Any], hostvars: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
+    from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings
+
     return fault_options(part, Settings(**settings, hostvars=hostvars))
 
 

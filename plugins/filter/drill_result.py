@@ -8,8 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.results import RESULT_BUILDERS
-
 DOCUMENTATION = r"""
 name: drill_result
 short_description: Convert task results to the result of a drill part
@@ -41,6 +39,8 @@ _value:
 
 def drill_result(kind: str, **results: Any) -> dict[str, Any]:
     """Return the result of a drill part."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.drill.results import RESULT_BUILDERS
+
     return RESULT_BUILDERS[kind](**results)
 
 

@@ -9,7 +9,6 @@ from collections.abc import Callable
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.results import RESULT_BUILDERS
 
 DOCUMENTATION = r"""
 name: drill_told
@@ -51,6 +50,8 @@ _ARGUMENTS = {
 
 def drill_told(kind: str, **results: Any) -> dict[str, Any]:
     """Return the result of a drill part."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.drill.results import RESULT_BUILDERS
+
     Display().deprecated("The filter drill_told is deprecated. Use drill_result.", date="9999-12-31")
     arguments = {_ARGUMENTS.get(name, name): value for name, value in results.items()}
     if kind != "certificates":

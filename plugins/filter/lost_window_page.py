@@ -9,10 +9,6 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
-from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import kinds
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import duration
-
 DOCUMENTATION = r"""
 name: lost_window_page
 short_description: Render the review of a lost window as an HTML page
@@ -45,6 +41,10 @@ _value:
 
 def lost_window_page(result: Mapping[str, Any]) -> str:
     """Return the page."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
+    from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import kinds
+    from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import duration
+
     template, record = (
         page.Page(Path(kinds.__file__).with_name("lost_window.html.j2"), duration=duration),
         result["record"],

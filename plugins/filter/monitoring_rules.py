@@ -98,14 +98,6 @@ from typing import Any
 from ansible.errors import AnsibleFilterError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import targets
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.budget import describe_late_alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.earlier_names import (
-    choose_names,
-    rename_alerts,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.overrides import apply_overrides
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rules import select
 
 
 def monitoring_rules(
@@ -123,6 +115,15 @@ def monitoring_rules(
     installed: str = "",
 ) -> dict[str, Any]:
     """Return the rules for one Prometheus server; see DOCUMENTATION."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import targets
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.budget import describe_late_alerts
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.earlier_names import (
+        choose_names,
+        rename_alerts,
+    )
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.overrides import apply_overrides
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rules import select
+
     try:
         source = rename_alerts(source, choose_names(overrides or {}, installed))
         standard = select(source, components, jobs or {}, prometheus, labels or {})

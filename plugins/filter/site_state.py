@@ -45,12 +45,13 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import parse_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites
 
 
 def site_state(content: str, host: str, groups: Mapping[str, Sequence[str]]) -> dict[str, Any]:
     """Return the fields ``stopped`` and ``active_hosts``."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import parse_json
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites
+
     source = f"{sites.RECORD_FILE} on {host}"
     try:
         record = sites.check_record(parse_json(content.encode(), source), source) if content else sites.INITIAL

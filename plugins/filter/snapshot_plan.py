@@ -10,8 +10,6 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timezone
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Deployed, derive_plan
-
 DOCUMENTATION = r"""
 name: snapshot_plan
 short_description: Derive the schedule and the retention of snapshots from a recovery point objective
@@ -62,6 +60,8 @@ def snapshot_plan(
     delay: object = 0,
 ) -> dict[str, Any]:
     """Return the fields of the plan."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Deployed, derive_plan
+
     files = ([b64decode(file.get("content", "")) for file in host.get("results", ())] for host in deployed)
     agents = [Deployed.from_text(b"\n".join(contents).decode(errors="replace")) for contents in files]
     plan = derive_plan(rpo, datetime.now(timezone.utc), destinations, agents, delay)

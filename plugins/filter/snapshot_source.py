@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import find_source
 
 DOCUMENTATION = r"""
 name: snapshot_source
@@ -56,6 +55,8 @@ def snapshot_source(
     value: object, name: str, stores: Sequence[Mapping[str, Any]], controller: bool = False
 ) -> dict[str, Any]:
     """Return the stores and the name of the snapshot."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import find_source
+
     found, snapshot = find_source(str(value or ""), name, stores, controller_path if controller else None)
     return {"stores": found, "snapshot": snapshot}
 

@@ -11,8 +11,6 @@ from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.prefixes import describe_stray_character
 
 DOCUMENTATION = r"""
 name: stores
@@ -54,6 +52,9 @@ _value:
 
 def stores(value: object, name: str = "stores", controller: bool = False) -> list[dict[str, Any]]:
     """Return the options of each store."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
+    from ansible_collections.custodes.security_dr.plugins.module_utils.stores.prefixes import describe_stray_character
+
     found = parse_stores(value, name, (lambda path: controller_path(os.path.expandvars(path))) if controller else None)
     for store in found:
         if warning := describe_stray_character(store, name):

@@ -36,10 +36,15 @@ _value:
   type: dict
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import with_token
+
+def with_token(options: Mapping[str, Any], answer: str | None) -> dict[str, Any]:
+    """Return the options with the token as their login."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+
+    return auth.with_token(options, answer)
 
 
 class FilterModule:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 import graphlib
 import re
+import subprocess
 import sys
 from collections.abc import Iterator
 from functools import cache
@@ -344,3 +345,12 @@ def test_each_private_module_of_a_task_has_an_action() -> None:
     actions = {file.stem for file in ROOT.glob("plugins/action/*.py")}
     actions |= {name for name, route in routing.items() if "action_plugin" in route}
     assert set(re.findall(r"custodes\.security_dr\.(_\w+):", text)) - actions == set()
+
+
+@pytest.mark.slow
+def test_loading_the_filters_imports_no_client_library() -> None:
+    """A task that uses one filter loads all of them, again for each host."""
+    names = [f"ansible_collections.{COLLECTION}.plugins.filter.{path.stem}" for path in python_files("plugins/filter")]
+    code = f"import sys, {', '.join(names)}; print(*sys.modules)"
+    loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
+    assert {"requests", "hvac", "botocore", "cryptography"} & set(loaded) == set()
