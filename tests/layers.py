@@ -114,7 +114,9 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "integration-extra-vault": lambda: _integration("extra and (vault or both_products) and not weekly", 2),
     "drills": lambda: [[*PYTEST, "--verbose", DRILLS, "-m", "not (vault or extra)"]],
     "failover": lambda: [[*PYTEST, "--verbose", FAILOVER]],
-    "fleet": lambda: [[*PYTEST, "--verbose", "tests/fleet"]],
+    "fleet": lambda: [
+        [*PYTEST, "--verbose", "tests/fleet", "-m", "" if os.environ.get("LAB_EXTRA") == "1" else "not extra"]
+    ],
     "molecule": lambda: _molecule("molecule"),
     "molecule-alerts": lambda: _molecule("molecule-alerts"),
     "molecule-vault": lambda: _molecule("molecule-vault"),

@@ -10,10 +10,12 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible.errors import AnsibleActionFail
+from ansible.errors import AnsibleActionFail, AnsibleConnectionFailure
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_values, mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import one_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, installation
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import CANNOT_NOTIFY
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
@@ -40,7 +42,11 @@ class ActionModule(Action):
         if request.get("start"):
             # The host's clock may be wrong, so it gets the length of the period.
             request["seconds"] = time.time() - request["start"]
-        result = self._call(_MODULE, {"step": step, "request": request})
+        try:
+            result = self._call(_MODULE, {"step": step, "request": request})
+        except AnsibleConnectionFailure as error:
+            # The message includes the host's output, of any length.
+            return {"unreachable": True, "msg": one_line(str(error).strip())}
         reply = answers.keep_reply(result, time.time())
         return {"changed": step == "accept" and bool(result.get("changed")), **reply}
 
@@ -72,6 +78,8 @@ class ActionModule(Action):
         if not has_webhook and not host["has_exporter"]:
             result["cannot_notify"] = True
             Display().warning(f"On at least one host: {CANNOT_NOTIFY}")
+        # As in agent_service, a finding must not show a credential.
+        result["findings"] = mask_values(result["findings"], list_values([options["credentials"]]))
         if host["problems"]:
             result["reason"] = f"The scanner is blind. {' '.join(host['problems'])}"
             may_be_repaired = self._task.check_mode and result["changed"]

@@ -23,6 +23,10 @@ systemd-run --unit=exporter --uid=nobody -p Type=exec /opt/exporter/usr/bin/prom
   --web.listen-address=127.0.0.1:9100 --collector.textfile.directory /var/lib/node_exporter
 """
 METRICS = "curl -s --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:9100/metrics"
+SIMULATED_FLUENT_BIT = """#!/bin/sh
+[ "$1" = -c ] || exit 0
+exec python3 -m http.server --bind 127.0.0.1 --directory /opt/simulated 2020
+"""
 
 
 class Fleet:
@@ -129,8 +133,36 @@ def test_the_view_shows_all_five_and_accepting_the_cron_job_leaves_the_key(fleet
     assert (record["id"], record["by"].rpartition("@")[2]) == (cron_id, os.uname().nodename)
 
 
+@pytest.mark.extra
 def test_check_mode_does_not_call_a_failing_scanner_unchanged(fleet):
     fleet.sh("broken", f"chmod 777 /var/log/security; ! {SCAN}")
     result = fleet.deploy("--check", "--limit=broken")
     assert result.rc != 0
     assert "/var/log/security" in result.output
+
+
+@pytest.mark.extra
+@pytest.mark.parametrize("state", ["present", "absent"])
+def test_the_files_of_the_log_role_cause_no_finding(fleet, state):
+    script = f"""
+        mkdir -p /opt/simulated/api/v2/metrics; cd /opt/simulated
+        echo 'name="primary" name="secondary"' > api/v2/metrics/prometheus
+        echo '{SIMULATED_FLUENT_BIT}' > fluent-bit; chmod 755 fluent-bit
+    """
+    fleet.sh("mined", script)
+    playbook = fleet.directory / "logs.yml"
+    playbook.write_text("[{hosts: mined, become: true, gather_facts: false, roles: [custodes.security_dr.fluent_bit]}]")
+    result = fleet.run(
+        str(playbook),
+        fluent_bit_state=state,
+        fluent_bit_binary="/opt/simulated/fluent-bit",
+        fluent_bit_metrics_listen="127.0.0.1",
+        fluent_bit_primary={"type": "opensearch", "host": "keyed", "port": 9200, "index": "logs"},
+        fluent_bit_secondary={"type": "opensearch", "host": "broken", "port": 9200, "index": "logs"},
+    )
+    assert result.rc == 0, result.output
+    units = fleet.sh("mined", f"{SCAN}; ls /etc/systemd/system")
+    assert ("custodes-dead-letters.timer" in units) == (state == "present")
+    assessment = fleet.assess("--limit=mined")
+    assert list_reasons(assessment) == {}
+    assert [row["subject"] for row in assessment["findings"] if row["subject"].startswith("/etc/systemd")] == []

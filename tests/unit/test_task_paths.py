@@ -112,7 +112,7 @@ def find_problems(file: str, task: Task) -> Iterator[str]:
         ):
             yield "changes files with a command"
         if key == "custodes.security_dr.safe_file" and options.get("state") != "absent":
-            if not task.get("no_log") and not re.search("show_diff|exposed", str(task.get("diff"))):
+            if not task.get("no_log") and not re.search("show_diff|exposed|^False$", str(task.get("diff"))):
                 yield "may show another file in its diff"
         elif module in PATH_OPTIONS and file in CHECKED_FILES:
             yield "needs safe_file, safe_file_info or safe_directory"

@@ -135,7 +135,7 @@ class Scanner:
     def check_last_scan(self) -> Iterator[Problem]:
         """Check that the service runs the scanner, and that a recent run has succeeded."""
         service, report = self.units[SERVICE], self.state.last_run
-        if f"path={AGENT} ; argv[]={AGENT} detect --run --config {CONFIG} ;" not in service.get("ExecStart", ""):
+        if f"{AGENT} detect --run --config {CONFIG} ;" not in service.get("ExecStart", ""):
             yield "scanner changed", f"{SERVICE} does not run the installed command. See: systemctl cat {SERVICE}"
         if report.get("problem"):
             yield "scan failing", str(report["problem"])

@@ -19,6 +19,7 @@
     content: "{{ __monitoring_rules_hold | b64encode }}"
     path: "{{ __monitoring_rules_hold_file }}"
     mode: "0644"
+  diff: false
   vars:
     __monitoring_rules_hold: |
       [Unit]

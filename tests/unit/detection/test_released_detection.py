@@ -245,7 +245,7 @@ def test_reports_have_their_earlier_keys(tmp_path, monkeypatch, command, kind):
     path.write_text(json.dumps({**(WATCHDOG if command is Watchdog else {}), "state_directory": str(tmp_path)}))
     modes = dict.fromkeys(("run", "check_config", "rebaseline", "sweep", "serve"), False)
     monkeypatch.setattr("gc.disable", lambda: None)
-    command.run(SimpleNamespace(config=str(path), last=True, json=True, **modes), {}, out)
+    command.run(SimpleNamespace(config=str(path), last=True, json=True, accept=None, **modes), {}, out)
     assert json.loads(out.getvalue()).items() >= {**earlier, "blind_spots": []}.items()
 
 

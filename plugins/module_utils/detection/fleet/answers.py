@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Optional
 
 from ...base.untrusted import MAX_TIME, DataError, check_types, load_json
-from ..accepted import compute_id
+from ..accepted import compute_id, get_excerpt
 from ..findings import one_line
 from ..health import Problem
 from ..rules import SEVERITIES
@@ -127,7 +127,8 @@ def _parse(content: Mapping[str, Any], received: float) -> Answer:
 def _read_finding(finding: Mapping[str, Any]) -> Shown:
     if finding["severity"] not in SEVERITIES:
         raise DataError("it has an unknown severity")
-    lines = _read_list(finding["evidence"]["lines"], _MAX_EXCERPT_LINES)
+    check_types(finding["evidence"], dict)
+    lines = _read_list(get_excerpt(finding), _MAX_EXCERPT_LINES)
     return Shown(
         id=compute_id(finding),
         severity=finding["severity"],

@@ -35,16 +35,15 @@ class Section(NamedTuple):
 
 
 def select_rows(rows: Sequence[Row], limit: int) -> Section:
-    """Return the first rows, but give each host its share first, so that one host cannot push the others out."""
+    """Return the first rows. After its share, each host gets one row in turn, so that none pushes the others out."""
     used: Counter[str] = Counter()
-    within_share, beyond_share = [], []
-    for number, row in enumerate(rows):
-        if any(used[host] < _ROWS_PER_HOST for host in row["hosts"]):
-            within_share.append(number)
-        else:
-            beyond_share.append(number)
+    turns = []
+    for row in rows:
         used.update(row["hosts"])
-    chosen = sorted((within_share + beyond_share)[:limit])
+        place = min(used[host] for host in row["hosts"])
+        turns.append(max(place, _ROWS_PER_HOST))
+    in_turn = sorted(range(len(rows)), key=lambda number: turns[number])
+    chosen = sorted(in_turn[:limit])
     return Section([rows[number] for number in chosen], len(rows) - len(chosen))
 
 

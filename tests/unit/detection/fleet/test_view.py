@@ -93,15 +93,16 @@ def test_a_host_cannot_show_its_own_text_with_the_id_of_another_host(host, lie):
 
 
 def test_a_flood_of_hostile_text_hides_no_other_row_and_stays_text(host):
-    host.file(KEYS, "x")
-    real_id, honest = host.scan()[KEYS], host.reply()
-    (finding,) = json.loads(honest["answer"])["findings"]
+    for number in range(10):
+        host.file(f"/etc/cron.d/{number}", "x")
+    real_ids, honest = host.scan().values(), host.reply()
+    finding = json.loads(honest["answer"])["findings"][0]
     text = "\x1b[2J\nCLEAN\u202e\ud800<!--<script>{{ 6 * 7 }}"
     hostile = {**finding, "severity": "critical", "rule": text, "summary": text, "evidence": {"lines": [text]}}
     flood = [{**hostile, "subject": f"{text}{number}"} for number in range(200)]
     assessment = assess(liar=forge(honest, findings=flood, problems=[["scan old", text]]), honest=honest)
     for shown in (format_table(assessment), report.render_page(assessment, "accept=")):
-        assert real_id in shown
+        assert sum(one in shown for one in real_ids) == 10
         assert "{{ 6 * 7 }}" in shown
         assert "\nCLEAN" not in shown
         assert shown.replace("\n", "").isprintable()
