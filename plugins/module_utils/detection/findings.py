@@ -15,6 +15,9 @@ MAX_LENGTH = 400
 """Maximum length of a value in characters; longer values are shortened in the middle."""
 MAX_ITEMS = 20
 """Maximum number of items in a list or keys in a mapping."""
+POSTPONED = "The package manager is running. The next scan checks the change again."
+UNCHECKED = "The package database is busy or unreadable."
+"""A finding whose summary ends with one of these two is low only until the package database can judge it."""
 
 
 class Finding(NamedTuple):

@@ -18,13 +18,14 @@ from ..base.errors import DetectionError, FileError
 from ..base.files import explain, read_own_json, read_regular
 from ..base.times import format_time, parse_time
 from . import exporter
+from .findings import POSTPONED, UNCHECKED
 from .scan_state import ScanState
 
 AGENT, CONFIG = "/usr/local/bin/custodes", receipts.DETECTION_CONFIG
-SERVICE, TIMER, SWEEP_TIMER = "custodes-detection.service", "custodes-detection.timer", "custodes-sweep.timer"
-UNITS = (SERVICE, TIMER, SWEEP_TIMER, "custodes-sweep.service", "custodes-resident.service")
+SERVICE, TIMER = "custodes-detection.service", "custodes-detection.timer"
+SWEEP, SWEEP_TIMER = "custodes-sweep.service", "custodes-sweep.timer"
+UNITS = (SERVICE, TIMER, SWEEP, SWEEP_TIMER, "custodes-resident.service")
 FILES = (AGENT, CONFIG, *(f"/etc/systemd/system/{name}" for name in UNITS))
-NOT_INSTALLED = "not installed"
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
 """Runs a program in the time zone UTC. Returns exit code, standard output, standard error."""
@@ -108,7 +109,7 @@ class Scanner:
     def list_problems(self) -> list[Problem]:
         """Return every reason why the scanner is blind. Raises DetectionError."""
         if not self.is_installed:
-            return [(NOT_INSTALLED, f"{CONFIG} does not exist.")]
+            return [("not installed", f"{CONFIG} does not exist.")]
         return [*self.check_files(), *self.check_timers(), *self.check_last_scan(), *self._check_coverage()]
 
     def check_files(self) -> Iterator[Problem]:
@@ -158,3 +159,7 @@ class Scanner:
             yield "scan incomplete", f"The baseline is {baseline}, so the scan reports no changed file."
         for message in report.get("blind_spots", [])[:3]:
             yield "scan incomplete", message
+        if any(one.finding.summary.endswith((POSTPONED, UNCHECKED)) for one in self.state.open_findings.values()):
+            yield "scan incomplete", "Changes to system files count as low until the package database is available."
+        if (result := self.units[SWEEP].get("Result")) != "success":
+            yield "sweep failing", f"The last run of {SWEEP} ended with the result {result}."

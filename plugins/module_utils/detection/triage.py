@@ -11,6 +11,7 @@ import stat
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 
+from .findings import POSTPONED
 from .inventory import MAX_FILE_BYTES, Inventory, Reader
 from .items import Change
 from .packages import INFO, Database, Verdict, list_names
@@ -137,7 +138,7 @@ class Triage:
         is_system = not self._reader.find_users(os.path.dirname(path)) and path.startswith(SYSTEM_DIRECTORIES)
         is_root_only = is_system and not self._reader.find_users(path)
         if is_system and self._database and self._database.is_busy():
-            return "The package manager is running. The next scan checks the change again."
+            return POSTPONED
         if after is None:
             return self._explain_deletion(change)
         if change.before and change.differences == ("mode",) and not re.search(_DEFENSE, path):

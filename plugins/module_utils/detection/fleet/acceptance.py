@@ -36,6 +36,8 @@ def summarize(
             lines.append(f"{finding_id}: {'would be accepted' if check_mode else 'accepted'} on {name_hosts(now)}")
         if earlier:
             lines.append(f"{finding_id}: accepted earlier on {name_hosts(earlier)}")
+        if others := sorted(answers.keys() - {*now, *earlier}):
+            lines.append(f"{finding_id}: not present, or changed since, on {name_hosts(others)}")
         if not now and not earlier:
             failures.append(f"No host has accepted {finding_id}. For the current IDs, run assess_hosts.")
     lines += [f"{name_hosts(hosts)}: {message}" for message, hosts in errors.items()]

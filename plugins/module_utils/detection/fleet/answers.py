@@ -25,6 +25,7 @@ FIXES = {
     "scanner changed": "Find out who changed it. deploy_host_detection --check --diff shows changed files.",
     "timer stopped": "Find out who stopped it, then run deploy_host_detection.",
     "scan failing": "On the host, run: journalctl -u custodes-detection.service",
+    "sweep failing": "On the host, read journalctl -u custodes-sweep.service, and start that service again.",
     "scan old": "On the host, run: systemctl status custodes-detection.timer custodes-detection.service",
     "scan incomplete": "On the host, run: custodes detect",
 }
@@ -66,7 +67,7 @@ class Answer:
 
     problems: list[Problem]
     scanned_at: float = 0
-    can_notify: bool = True
+    cannot_notify: Optional[bool] = None
     findings: dict[Shown, tuple[float, float]] = field(default_factory=dict)
     omitted: int = 0
     gaps: list[tuple[float, float]] = field(default_factory=list)
@@ -113,7 +114,8 @@ def _parse(content: Mapping[str, Any], received: float) -> Answer:
     problems = [(kind, _read_text(text)) for kind, text in _read_list(content["problems"], _MAX_PROBLEMS)]
     if any(kind not in FIXES for kind, _text in problems):
         raise DataError("it has an unknown problem")
-    answer = Answer(problems, can_notify=bool(content["can_notify"]), omitted=int(content["omitted"]))
+    answer = Answer(problems, omitted=int(content["omitted"]))
+    answer.cannot_notify = None if content["can_notify"] is None else not content["can_notify"]
     answer.scanned_at = read_time(content["scanned_at"]) if content["scanned_at"] else 0
     answer.gaps = [(read_time(start), read_time(end)) for start, end in _read_list(content["gaps"])]
     for one in _read_list(content["findings"]):

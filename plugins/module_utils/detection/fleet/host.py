@@ -51,7 +51,7 @@ def describe(scanner: Scanner, seconds: Optional[float]) -> dict[str, Any]:
         "now": scanner.now,
         "problems": problems,
         "scanned_at": parse_time(scanner.state.last_run.get("started")),
-        "can_notify": not scanner.is_installed or scanner.can_notify(),
+        "can_notify": scanner.can_notify() if scanner.is_installed else None,
         "findings": sent,
         "omitted": len(relevant) - len(sent),
         "gaps": gaps,

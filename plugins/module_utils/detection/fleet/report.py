@@ -86,7 +86,8 @@ def _describe_gaps(gaps: Sequence[Row]) -> str:
 
 def _describe_acceptance(row: Row) -> str:
     who = f" ({row['id']}), by {row['by']}" if row["id"] else ""
-    return f"{row['subject']}{who}, at {row['time']}"
+    when = f"at {row['to']}" if row["from"] == row["to"] else f"from {row['from']} to {row['to']}"
+    return f"{row['subject']}{who}, {when}"
 
 
 def _describe_times(row: Row) -> str:
@@ -129,8 +130,11 @@ def format_table(assessment: Row, accept_command: str) -> Iterator[Line]:
             yield f"and {section.hidden} more in {NAME}.html and {NAME}.json", ""
     if any(row["can_accept"] for row in assessment["findings"]):
         yield f"\nTo accept a legitimate change:\n{escape_line(accept_command)}ID", ""
-    if clean := list_hosts(assessment, CLEAN):
-        yield f"\nCLEAN\n{name_hosts(clean)}", CLEAN
+    clean = [host for host in assessment["hosts"] if host["verdict"] == CLEAN]
+    if with_gaps := [host["name"] for host in clean if host["gaps"]]:
+        yield f"\nCLEAN NOW, BUT A PART OF THE PERIOD IS UNKNOWN\n{name_hosts(with_gaps)}", FINDINGS
+    if without_gaps := [host["name"] for host in clean if not host["gaps"]]:
+        yield f"\nCLEAN\n{name_hosts(without_gaps)}", CLEAN
     yield f"\n{summarize(assessment)}", ""
 
 

@@ -80,7 +80,7 @@ def _describe_host(name: str, answer: Answer) -> dict[str, Any]:
         "scanned_at": format_utc(answer.scanned_at) if answer.scanned_at else None,
         "gaps": [{"from": format_utc(start), "to": format_utc(end)} for start, end in answer.gaps],
         "omitted_findings": answer.omitted,
-        "cannot_notify": not answer.can_notify,
+        "cannot_notify": answer.cannot_notify,
     }
 
 
@@ -111,7 +111,8 @@ def _order_finding(row: Mapping[str, Any]) -> tuple[int, int, str, str]:
 
 
 def _describe_acceptance(accepted: Accepted, times: Mapping[str, float]) -> dict[str, Any]:
-    return {**accepted._asdict(), "time": format_utc(max(times.values())), "hosts": list(times)}
+    first, last = format_utc(min(times.values())), format_utc(max(times.values()))
+    return {**accepted._asdict(), "from": first, "to": last, "hosts": list(times)}
 
 
 def list_hosts(assessment: Mapping[str, Any], verdict: str) -> list[str]:

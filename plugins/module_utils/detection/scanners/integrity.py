@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from ...base import receipts
-from ..findings import Finding, Scan, create_finding
+from ..findings import UNCHECKED, Finding, Scan, create_finding
 from ..inventory import Reader
 from ..packages import Database
 
@@ -101,5 +101,5 @@ def _make_finding(path: str, content: str, package: str, database: Database) -> 
         rule, summary = "file.modified", f"{path} differs from the file in the package {package}."
     key = [path, content]
     if database.is_busy() or database.problems:
-        return create_finding(rule, path, f"{summary} The package database is busy or unreadable.", {}, key, "low")
+        return create_finding(rule, path, f"{summary} {UNCHECKED}", {}, key, "low")
     return create_finding(rule, path, summary, {"package": package} if package else {}, key)

@@ -10,7 +10,7 @@ import json
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import receipts
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, report, view
 
 pytestmark = pytest.mark.slow
@@ -30,7 +30,15 @@ def forge(reply, **fields):
     return {**reply, "answer": json.dumps({**json.loads(reply["answer"]), **fields})}
 
 
+def change_while_packages_install(host):
+    host.monkeypatch.setattr(packages.Database, "is_busy", lambda _self: True)
+    host.file("/usr/bin/tool", "x", 0o755)
+    host.scan()
+
+
 BLINDNESS = [
+    ("scan incomplete", change_while_packages_install),
+    ("sweep failing", lambda host: host.units[health.SWEEP].update(Result="timeout")),
     ("not installed", lambda host: host.real_path(health.CONFIG).unlink()),
     ("scanner unverified", lambda host: host.real_path(receipts.FILE).unlink()),
     ("scanner changed", lambda host: host.file(health.AGENT, "exit 0")),
