@@ -41,7 +41,15 @@ PYTEST = [PYTHON, "-m", "pytest"]
 # No unit test reads the log, and the plugin that captures it takes time in each of thousands of tests.
 UNIT_TESTS = [*PYTEST, "-p", "no:logging"]
 QUICK_UNIT_TESTS = [*UNIT_TESTS, "--quiet", "-m", "not (slow or hypothesis)"]
-FIRST_HALF = ("unit/backup", "unit/detection", "unit/modules", "unit/notify", "unit/recovery", "unit/stores")
+FIRST_HALF = (
+    "unit/backup",
+    "unit/catalog",
+    "unit/detection",
+    "unit/modules",
+    "unit/notify",
+    "unit/recovery",
+    "unit/stores",
+)
 """Directories of the layer `unit-1`, which take about half of the time of `make unit`.
 
 Two runs of pytest are faster than xdist, because each xdist worker collects all tests.

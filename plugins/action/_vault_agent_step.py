@@ -18,9 +18,9 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.site_state import site_state
 from ansible_collections.custodes.security_dr.plugins.filter.unit_documentation import unit_documentation
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.first_runs import make_escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.kit_record import OUTDATED
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import OUTDATED
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import SECRET_ID, FirstRuns, Job
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
     agent_settings,

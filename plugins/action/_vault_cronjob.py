@@ -14,9 +14,9 @@ from typing import Any
 import yaml
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pod_target import open_kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan, CronJob

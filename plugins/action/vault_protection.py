@@ -20,10 +20,10 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import History
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import VAULT_CA
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import History
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, pod_proof, proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host

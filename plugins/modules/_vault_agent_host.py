@@ -56,8 +56,8 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import first_runs
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deployment import Deployment
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import inline_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import FirstRuns
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store

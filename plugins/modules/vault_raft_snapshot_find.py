@@ -156,10 +156,10 @@ key_counts:
 from datetime import datetime, timezone
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import require_one_cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import find
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.service_paths import is_exposed
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import require_one_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import find
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 

@@ -103,7 +103,7 @@ key_counts:
 
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.description import describe
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.description import describe
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 

@@ -201,10 +201,10 @@ key_counts:
   sample: {core: 24, logical: 120, sys/expire: 31, sys/policy: 8}
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import prepare_dest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import fetch_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC

@@ -102,12 +102,12 @@ stores:
 
 from datetime import datetime, timezone
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import describe_ignored
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import describe_ignored
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import (
     describe_missing,
     summarize_stores,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC

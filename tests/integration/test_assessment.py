@@ -14,7 +14,7 @@ from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fixes import PLACEHOLDER
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.kit_record import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import (
     describe_kit,
     write_kit_record,
 )

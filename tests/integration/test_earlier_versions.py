@@ -9,9 +9,9 @@ from datetime import datetime, timezone
 from functools import partial
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.tampering import fetch_despite_tampering
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.tampering import fetch_despite_tampering
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, build_manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store

@@ -8,10 +8,10 @@ import time
 from contextlib import nullcontext
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.seal_check import check_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, VaultApiError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time, parse_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test, single_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection

@@ -20,8 +20,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError, VaultError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import manifest

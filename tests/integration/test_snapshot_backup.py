@@ -23,8 +23,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import Store, StoredSnapshot

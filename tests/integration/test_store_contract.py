@@ -16,7 +16,6 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
@@ -25,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RefusedError,
     StoreError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import (
     lock_store,
     unlock_store,

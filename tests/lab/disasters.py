@@ -19,9 +19,9 @@ from unittest import mock
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import download, restored_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions

@@ -18,10 +18,10 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import DataError, load_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import alerts, prometheus, watchdog

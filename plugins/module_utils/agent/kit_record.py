@@ -38,9 +38,9 @@ class RecordKit:
     def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
         """Read the arguments of `describe_kit` as JSON from stdin. Return the exit code. Raises ConfigError."""
         enable_site_packages()
-        from ..backup.kit_record import describe_kit, write_kit_record  # noqa: PLC0415 - detection runs without hvac
         from ..backup.settings import Settings  # noqa: PLC0415
         from ..base.untrusted import DataError, load_json  # noqa: PLC0415
+        from ..catalog.kit_record import describe_kit, write_kit_record  # noqa: PLC0415 - detection runs without hvac
 
         config = read_config(options.config, environ)
         config.pop("heartbeat", None)

@@ -67,7 +67,7 @@ class RestoreTest:
                 restore_test.retire(settings)
                 return OK
             if options.list_escrows:
-                from ..backup.escrow_report import report_escrows  # noqa: PLC0415
+                from ..catalog.escrow_report import report_escrows  # noqa: PLC0415
 
                 store = parse_stores(config["stores"], "stores")[0]
                 out.write(json.dumps(report_escrows(store)) + "\n")

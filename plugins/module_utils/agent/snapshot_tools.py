@@ -13,14 +13,14 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional, TextIO
 
-from ..backup import diff
-from ..backup.choice import CANDIDATES, fetch_state
-from ..backup.fetch import LATEST, PREVIOUS, FetchResult, describe_foreign, fetch
-from ..backup.listing import summarize_stores
 from ..base.errors import ConfigError, CustodesError, StoreError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
+from ..catalog import diff
+from ..catalog.choice import CANDIDATES, fetch_state
+from ..catalog.fetch import LATEST, PREVIOUS, FetchResult, describe_foreign, fetch
+from ..catalog.listing import summarize_stores
 from ..snapshot.names import cluster_in_name
 from ..stores import open_store
 from ..stores.base import Store

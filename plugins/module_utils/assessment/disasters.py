@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from ..backup.escrows import Fit, compare_keys
 from ..base.times import format_time
+from ..catalog.escrows import Fit, compare_keys
 from ..offline.node_options import SEAL_TYPES
 from ..recovery.restore.risks import find_login_problem
 from ..snapshot.manifest import known_dependencies

@@ -9,9 +9,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from ..backup.kit_record import KitRecord
-from ..backup.lineage import Identity, identify_cluster
-from ..backup.proven import Trial
+from ..catalog.kit_record import KitRecord
+from ..catalog.lineage import Identity, identify_cluster
+from ..catalog.proven import Trial
 from ..pki.vault_deadlines import Deadlines
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import Passport

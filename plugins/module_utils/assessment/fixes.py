@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import quote
 
-from ..backup.escrows import locate_escrow
+from ..catalog.escrows import locate_escrow
 from ..net.kubectl import Kubectl
 from ..vault.products import OPENBAO
 from .facts import Backups, Cluster, Lock, Regions

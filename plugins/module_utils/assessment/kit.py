@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from ..backup.kit_record import KitRecord, compare, find_newest
+from ..catalog.kit_record import KitRecord, compare, find_newest
 from ..vault.products import parse_version
 from .estate import UNKNOWN, Estate, Finding
 from .facts import Unknown

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, cast
 
-from ..backup.catalog import isolate_store
 from ..base.errors import FileError, S3Error
+from ..catalog.copies import isolate_store
 from ..stores.base import Store
 from ..stores.regions import is_aws
 from ..stores.s3_client import Bucket

@@ -9,9 +9,9 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 
-from ..backup.fetch import FetchResult
-from ..backup.log_offers import list_offers
 from ..backup.schedule import MIN_RPO
+from ..catalog.fetch import FetchResult
+from ..catalog.log_offers import list_offers
 from ..raft_log.archive import open_archive
 from ..raft_log.chain import Chain
 from ..raft_log.reading import Reading

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ..backup.lineage import Identity, Relation, identify, relate
 from ..base.times import format_time
+from ..catalog.lineage import Identity, Relation, identify, relate
 from ..recovery.restore.requirements import Check, Source, check_seal, check_version
 from ..snapshot.passport import Passport
 from ..vault.health import NodeHealth

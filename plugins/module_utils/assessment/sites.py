@@ -12,8 +12,8 @@ from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
 
-from ..backup.history import EMPTY
 from ..base.errors import VaultConfigError
+from ..catalog.history import EMPTY
 from ..net.addresses import normalize_address
 from ..vault.client import VaultClient
 from ..vault.connection import Connection

@@ -9,9 +9,9 @@ import math
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ..backup.lineage import identify, relate
 from ..backup.objective import Objective
 from ..backup.standby import MAX_LAG_SECONDS
+from ..catalog.lineage import identify, relate
 from ..vault.products import OPENBAO
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age, rank
 from .facts import Follower, Staged, Unknown

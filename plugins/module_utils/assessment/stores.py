@@ -13,15 +13,15 @@ from datetime import datetime, timezone
 from functools import partial
 from typing import Any, NamedTuple
 
-from ..backup.catalog import order, sort_newest_first
-from ..backup.choice import CANDIDATES, choose_in_stores
-from ..backup.clusters import read_keys
-from ..backup.escrows import Escrow, find_best, list_escrows, locate_escrow
-from ..backup.evidence import read_trials
-from ..backup.fetch import LATEST, FetchResult, preview
-from ..backup.inventory import take_inventory
-from ..backup.kit_record import KitRecord, read_kit_record
 from ..base.errors import CustodesError, FileError, MixedClustersError, S3Error, SnapshotError
+from ..catalog.choice import CANDIDATES, choose_in_stores
+from ..catalog.clusters import read_keys
+from ..catalog.copies import order, sort_newest_first
+from ..catalog.escrows import Escrow, find_best, list_escrows, locate_escrow
+from ..catalog.evidence import read_trials
+from ..catalog.fetch import LATEST, FetchResult, preview
+from ..catalog.inventory import take_inventory
+from ..catalog.kit_record import KitRecord, read_kit_record
 from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, predict_by_marks
 from ..snapshot.passport import get_passport
 from ..stores import open_store

@@ -26,10 +26,10 @@ from typing import IO, Any
 from ..base.errors import ConfigurationError, CustodesError, FileError
 from ..base.files import new_file, read_json
 from ..base.paths import make_directory, make_temporary_directory
+from ..catalog.copies import list_copies, sort_newest_first
 from ..snapshot.manifest import FORMAT, Manifest
 from ..stores import open_store
 from ..stores.base import Store, limit_size
-from .catalog import list_copies, sort_newest_first
 from .configuration_files import INDEX, VARIABLES
 from .take import verify_new_copy
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from ..base.errors import Code, FileError, SnapshotCorruptError, SnapshotError, VaultConfigError, VaultError
 from ..base.files import explain, new_file
 from ..base.paths import make_directory
+from ..catalog.fetch import find
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
 from ..snapshot.manifest import Manifest, Origin, remove_stale_manifest, write_manifest
 from ..snapshot.names import format_cluster
@@ -27,7 +28,6 @@ from ..vault.health import read_autopilot, read_health
 from ..vault.products import detect_product, has_declarative_audit
 from ..vault.survey import Survey
 from .dependencies import read_dependencies
-from .fetch import find
 
 SNAPSHOT_API = "sys/storage/raft/snapshot"
 

@@ -11,11 +11,11 @@ from functools import partial
 from typing import NamedTuple
 
 from ..base.errors import FileError
+from ..catalog.escrows import Escrow, Fit, find_best, list_escrows
 from ..net.deadline import run_within
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import get_passport
 from ..stores.base import Store
-from .escrows import Escrow, Fit, find_best, list_escrows
 
 _SECONDS = 60.0
 """The time that one store may add to a backup."""

@@ -30,6 +30,10 @@ from ..base.errors import (
 )
 from ..base.run_lock import locked
 from ..base.untrusted import sanitize
+from ..catalog.clusters import advise
+from ..catalog.copies import MAX_CLOCK_SKEW, MAX_COMPARED
+from ..catalog.kit_record import check_kit
+from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.counts import describe_key_loss
 from ..snapshot.manifest import Manifest, Origin, build_manifest
@@ -40,13 +44,9 @@ from ..vault.login_refusals import explaining_denials
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
 from . import metrics, pki_metrics, take
-from .catalog import MAX_CLOCK_SKEW, MAX_COMPARED
-from .clusters import advise
 from .dependencies import read_dependencies
 from .download import Source
 from .escrow_check import check_escrow
-from .kit_record import check_kit
-from .lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
 from .restore_note import RestoreNote, read_note
 from .schedule import describe_load, read_rpo
 from .settings import Settings

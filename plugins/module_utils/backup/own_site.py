@@ -16,9 +16,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..base.errors import FileError, SnapshotError
+from ..catalog.copies import Copy
 from ..snapshot.manifest import Manifest
 from ..vault import sites
-from .catalog import Copy
 from .take import Upload
 
 COMPARED = 3

@@ -13,12 +13,12 @@ from types import SimpleNamespace
 from typing import cast
 
 from ..base.errors import FileError, NewerFormatError
+from ..catalog.copies import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
+from ..catalog.generations import read_generations
+from ..catalog.lineage import Line, Relation, identify
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME, cluster_in_name
 from ..stores.base import MAX_NAME_BYTES, Store, StoredSnapshot, get_restore_test_name
-from .catalog import MAX_UNREADABLE_MANIFESTS, Copy, affects_one_item, get_time, may_affect_one_item
-from .generations import read_generations
-from .lineage import Line, Relation, identify
 from .retention import Retention, select_for_deletion
 
 MAX_FAILED_DELETIONS = 3

@@ -15,11 +15,11 @@ from functools import partial
 
 from ..base.errors import FileError
 from ..base.times import format_utc, parse_time
+from ..catalog.evidence import REPEATED, read_record, read_tallies, write_record
+from ..catalog.proven import RESTORE_TEST, Trial, judge, list_own
 from ..net.deadline import run_within
 from ..snapshot.manifest import Manifest
 from ..stores.base import EVIDENCE, MANIFEST_SUFFIX, Store
-from .evidence import REPEATED, read_record, read_tallies, write_record
-from .proven import RESTORE_TEST, Trial, judge, list_own
 
 ROUND_SECONDS = 12 * 3600
 """The timers of six nodes start within this time."""

@@ -20,12 +20,12 @@ from typing import IO, Any
 from ..base.errors import CustodesError, ManifestError, StoreError
 from ..base.files import new_file
 from ..base.streams import hash_chunks, iter_chunks, open_large
+from ..catalog.escrows import locate_folder
 from ..snapshot.manifest import FORMAT
 from ..snapshot.names import SERVER_FILES_FOLDER, SUFFIX, UNKNOWN_TIME
 from ..stores import open_store
 from ..stores.base import Store, StoredSnapshot, limit_size
 from ..stores.encrypted import EncryptedStore
-from .escrows import locate_folder
 
 Options = Mapping[str, Any]
 

@@ -13,13 +13,13 @@ from typing import Any
 from ..base.durations import HOURS, SECONDS
 from ..base.errors import ConfigError
 from ..base.settings import read_duration
+from ..catalog.escrows import locate_escrow
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.options import parse_stores
 from ..vault.approle import check_role_path
 from ..vault.connection import Connection
 from ..vault.environment import SOURCES, read_option
-from .escrows import locate_escrow
 from .retention import Retention
 from .schedule import read_rpo
 

@@ -14,17 +14,17 @@ from pathlib import Path
 
 from ..base.errors import FileError, SnapshotError
 from ..base.files import new_file
+from ..catalog.clusters import Neighbors, Seen, advise, describe_rivals
+from ..catalog.copies import Copy, isolate_store, iter_valid_copies, list_store, sort_newest_first
+from ..catalog.fetch import fetch
+from ..catalog.lineage import Identity, Relation, identify, relate
+from ..catalog.restore_tests import describe_damage, read_restore_test
 from ..snapshot.manifest import Manifest, remove_stale_manifest
 from ..stores import open_store
 from ..stores.base import Store, limit_size
 from ..stores.encrypted import FIELD
 from ..stores.filesystem import FilesystemStore
 from ..stores.options import parse_stores
-from .catalog import Copy, isolate_store, iter_valid_copies, list_store, sort_newest_first
-from .clusters import Neighbors, Seen, advise, describe_rivals
-from .fetch import fetch
-from .lineage import Identity, Relation, identify, relate
-from .restore_tests import describe_damage, read_restore_test
 from .take import ABANDONED_AGE
 
 KEPT, CANDIDATES = 2, 3

@@ -21,6 +21,10 @@ from functools import partial
 from typing import Any
 
 from ..base.errors import FileError, ManifestError, RefusedError, SnapshotError, StoreError
+from ..catalog.clusters import Seen, read_sample
+from ..catalog.copies import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
+from ..catalog.generations import describe_previous, estimate_generations
+from ..catalog.lineage import Line, Relation, identify
 from ..net.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
 from ..snapshot.archive import SnapshotInfo, SnapshotReader
 from ..snapshot.manifest import Manifest
@@ -28,11 +32,7 @@ from ..snapshot.names import cluster_in_name
 from ..snapshot.passport import get_passport
 from ..stores.base import Store, StoredSnapshot
 from ..stores.encrypted import EncryptedStore
-from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
-from .clusters import Seen, read_sample
 from .download import Source, file_name
-from .generations import describe_previous, estimate_generations
-from .lineage import Line, Relation, identify
 from .pruning import delete_snapshots, select_expired
 from .settings import Destination
 

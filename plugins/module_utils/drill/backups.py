@@ -11,12 +11,12 @@ from typing import Any
 
 from ..assessment.facts import Log
 from ..assessment.log_status import observe_log
-from ..backup.choice import CANDIDATES
-from ..backup.evidence import read_tallies, summarize_found
-from ..backup.fetch import FetchResult, preview
 from ..backup.schedule import DEFAULT_RPO
-from ..backup.tallies import merge_counts, sum_by_quarter
 from ..base.errors import CustodesError
+from ..catalog.choice import CANDIDATES
+from ..catalog.evidence import read_tallies, summarize_found
+from ..catalog.fetch import FetchResult, preview
+from ..catalog.tallies import merge_counts, sum_by_quarter
 from ..raft_log.archive import open_archive
 from ..stores import open_store
 from ..stores.base import Store

@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from ..backup.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
 from ..base.errors import DrillError
+from ..catalog.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
 from ..offline.proof.checks import FAILED, NOT_TESTED, PROVEN
 from . import vault_steps
 from .fields import ISOLATED_NODE, RESTORED_ON

@@ -12,13 +12,13 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Optional
 
-from ..backup.tallies import merge_counts, name_quarter
 from ..base import charts
 from ..base.charts import Bar, duration
 from ..base.errors import DrillError
 from ..base.page import Page, svg_markup
 from ..base.text import escape_markdown, markdown_row
 from ..base.times import to_unix_time
+from ..catalog.tallies import merge_counts, name_quarter
 from . import earlier
 from .coverage import ALL_LABELS, PART_LABELS, Quarter, find_last_quarter, get_label, group_by_quarter, name_limit
 from .data_loss import MISSED, judge_loss

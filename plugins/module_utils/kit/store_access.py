@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..backup.catalog import isolate_store
 from ..backup.recovery_kit import drop_backup_options
 from ..base.errors import ConfigError, StoreError
 from ..base.secret_values import clean_secrets
+from ..catalog.copies import isolate_store
 from ..stores import open_store
 from ..stores.credentials import CREDENTIALS, QUESTIONS, drop_credentials, has_credentials, is_refusal
 from ..stores.options import OPTIONS

@@ -20,15 +20,15 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
-from ..backup.catalog import Copy, isolate_store, list_store, may_affect_one_item
-from ..backup.description import describe
 from ..backup.download import file_name
-from ..backup.escrows import MARKS
-from ..backup.lineage import describe_source
 from ..backup.take import verify_copy
 from ..base.errors import CustodesError, EscrowError, FileError, SnapshotError
 from ..base.files import new_file
 from ..base.service_paths import is_exposed
+from ..catalog.copies import Copy, isolate_store, list_store, may_affect_one_item
+from ..catalog.description import describe
+from ..catalog.escrows import MARKS
+from ..catalog.lineage import describe_source
 from ..net.ports import probe_ports
 from ..snapshot.archive import verify_file
 from ..snapshot.chosen import ChosenSnapshot

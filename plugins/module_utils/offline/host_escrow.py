@@ -9,9 +9,9 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
-from ..backup.escrows import locate_escrow
-from ..backup.fetch import LATEST
 from ..base.errors import EscrowError
+from ..catalog.escrows import locate_escrow
+from ..catalog.fetch import LATEST
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..vault.key_shares import parse_key_shares

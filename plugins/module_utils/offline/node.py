@@ -23,10 +23,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Union
 
-from ..backup.choice import CANDIDATES, choose_in_stores
 from ..backup.download import SNAPSHOT_API
-from ..backup.fetch import FetchResult, fetch
-from ..backup.roll_forward import Goal, roll_forward
 from ..base.errors import (
     Code,
     ContentError,
@@ -40,6 +37,9 @@ from ..base.errors import (
 from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
 from ..base.programs import find_installed
+from ..catalog.choice import CANDIDATES, choose_in_stores
+from ..catalog.fetch import FetchResult, fetch
+from ..catalog.roll_forward import Goal, roll_forward
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.chosen import Replay
 from ..snapshot.manifest import Manifest, known_dependencies, known_product

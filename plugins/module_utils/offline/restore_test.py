@@ -13,14 +13,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional, TypedDict, cast
 
-from ..backup.catalog import isolate_store, iter_valid_copies, sort_newest_first
-from ..backup.evidence import add_trial, read_record, summarize_found
-from ..backup.fetch import LATEST, FetchResult
-from ..backup.history import EMPTY, judge_newest, read_history
-from ..backup.inventory import get_likely_time, take_inventory
-from ..backup.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, list_own, make_trial
 from ..backup.restore_schedule import ROUND_SECONDS, end_schedule, find_overdue_time
-from ..backup.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..base import textfile
 from ..base.durations import SECONDS
 from ..base.errors import (
@@ -38,6 +31,13 @@ from ..base.formats import check_format
 from ..base.settings import Kind, read
 from ..base.times import format_now
 from ..base.untrusted import sanitize
+from ..catalog.copies import isolate_store, iter_valid_copies, sort_newest_first
+from ..catalog.evidence import add_trial, read_record, summarize_found
+from ..catalog.fetch import LATEST, FetchResult
+from ..catalog.history import EMPTY, judge_newest, read_history
+from ..catalog.inventory import get_likely_time, take_inventory
+from ..catalog.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, list_own, make_trial
+from ..catalog.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..node import agent_units
 from ..snapshot import manifest as manifests
 from ..snapshot.manifest import known_dependencies

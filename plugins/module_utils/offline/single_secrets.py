@@ -23,13 +23,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ..backup.choice import describe_replays
-from ..backup.fetch import FetchResult
-from ..backup.lineage import Relation, identify, identify_cluster, relate
 from ..base.errors import CustodesError, SecretsError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.text import escape_line
 from ..base.times import format_now, parse_time
+from ..catalog.choice import describe_replays
+from ..catalog.fetch import FetchResult
+from ..catalog.lineage import Relation, identify, identify_cluster, relate
 from ..snapshot.chosen import Replay, get_moment
 from ..snapshot.manifest import taken_by
 from ..stores import open_store

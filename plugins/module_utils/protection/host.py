@@ -13,13 +13,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypedDict
 
-from ..backup.history import History, read_history
 from ..backup.objective import Deployed
 from ..base.errors import FileError, RecoveryError, VaultConfigError
 from ..base.files import read_json, read_secret
 from ..base.programs import find_installed
 from ..base.text_files import select_certificates
 from ..base.untrusted import load_json
+from ..catalog.history import History, read_history
 from ..node.agent_environment import Python, describe_python
 from ..node.agent_files import SavedFile, save_files
 from ..node.agent_jobs import ADDED_STORES, SECRET_ID

@@ -14,14 +14,14 @@ from typing import Any, TypeVar
 
 from ..assessment.cluster import read_present_keys
 from ..assessment.stores import MAX_DOWNLOAD
-from ..backup.escrow_report import has_failed
-from ..backup.escrows import Escrow, Fit, compare_keys, find_best, list_escrows, locate_escrow
-from ..backup.fetch import preview
-from ..backup.history import EMPTY, History, judge_newest, read_history
-from ..backup.lineage import Relation, identify, identify_cluster, relate
 from ..backup.objective import Objective
-from ..backup.proven import Standing
 from ..base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
+from ..catalog.escrow_report import has_failed
+from ..catalog.escrows import Escrow, Fit, compare_keys, find_best, list_escrows, locate_escrow
+from ..catalog.fetch import preview
+from ..catalog.history import EMPTY, History, judge_newest, read_history
+from ..catalog.lineage import Relation, identify, identify_cluster, relate
+from ..catalog.proven import Standing
 from ..node.agent_needs import FAPOLICYD_ADVICE
 from ..snapshot.passport import get_passport
 from ..stores import open_store

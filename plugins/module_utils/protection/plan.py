@@ -11,8 +11,8 @@ from enum import Enum, auto
 from typing import Any
 
 from ..assessment.fixes import format_span
-from ..backup.escrows import Fit
 from ..backup.schedule import HOUR, get_interval
+from ..catalog.escrows import Fit
 from ..stores.credentials import has_credentials
 from . import access, agents, log_archive, storage
 from .agent_settings import to_bool

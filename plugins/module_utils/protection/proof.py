@@ -13,11 +13,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Protocol
 
-from ..backup.evidence import write_record
-from ..backup.history import EMPTY, History, judge_newest, read_history
-from ..backup.restore_tests import PASSED
 from ..base.errors import CustodesError
 from ..base.paths import make_directory
+from ..catalog.evidence import write_record
+from ..catalog.history import EMPTY, History, judge_newest, read_history
+from ..catalog.restore_tests import PASSED
 from ..offline import restore_test
 from ..offline.node_options import NodeOptions
 from ..offline.workspace import get_default_directory, temporary_directory

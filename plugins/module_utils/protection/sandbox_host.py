@@ -12,8 +12,8 @@ from functools import cached_property
 from typing import Any
 
 from ..agent.config import read_config
-from ..backup.escrows import locate_escrow
 from ..base.errors import RestoredNodeError
+from ..catalog.escrows import locate_escrow
 from ..node.agent_environment import INTERPRETER
 from ..offline.local_server import LocalServer, run_program
 from ..offline.node_options import NodeOptions

@@ -31,9 +31,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fixes import Fixes
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import conclude
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.kit_record import describe_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import PROOF, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import describe_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import PROOF, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import (
     CrlDeadline,
     Deadlines,

@@ -10,7 +10,7 @@ from hashlib import sha256
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Log, Unknown
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.log_status import MAX_SILENCE, observe_log
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import preview
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import preview
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.archive import open_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.chain import Member, Proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.entries import Entry

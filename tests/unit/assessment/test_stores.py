@@ -17,10 +17,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
     NoSnapshot,
     Unknown,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import list_escrows
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import EMPTY
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import PROOF, judge, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import S3Error, S3RefusedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import list_escrows
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import EMPTY
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import PROOF, judge, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import observation
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, write_manifest

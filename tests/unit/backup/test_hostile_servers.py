@@ -15,9 +15,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import take
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import affects_one_item, list_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import file_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import restore
@@ -28,6 +26,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json, write_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import affects_one_item, list_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import TransitSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import cluster_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
@@ -41,8 +41,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base i
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 from botocore.exceptions import ClientError, HTTPClientError
-from unit.backup.test_fetch import DAY, add
 from unit.backup.world import LINE, NOW, MemoryStore
+from unit.catalog.test_fetch import DAY, add
 
 INFO = Mock(index=1, term=1, size=1, sha256="0", key_counts={}, passport={})
 

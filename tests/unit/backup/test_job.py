@@ -15,13 +15,13 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.kit_record import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import (
     describe_kit,
     write_kit_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from lab import archives
 from unit.backup.world import NOW, World
 from unit.vault.fake import OTHER, URL, Answer, FakeVault, Stream, errors, node, reset

@@ -10,14 +10,14 @@ from datetime import timedelta
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import pruning
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import list_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.generations import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import list_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.generations import (
     MAX_READ,
     estimate_generations,
     read_generations,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
 from hypothesis import given
 from hypothesis import strategies as st
 from lab import archives

@@ -24,10 +24,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup import
     configuration_snapshots as configuration,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.evidence import read_trials
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch as fetch_snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.lineage import Identity, Line
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.pruning import select_expired
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.staging import list_staged
@@ -36,6 +32,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     NewerFormatError,
     RecoveryError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.evidence import read_trials
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch as fetch_snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.lineage import Identity, Line
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import export
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import lock_store

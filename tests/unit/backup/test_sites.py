@@ -15,10 +15,10 @@ import pyrage
 import pytest
 from ansible_collections.custodes.security_dr.plugins.filter.site_state import site_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.own_site import OwnSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.standby import run_standby
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites

@@ -15,8 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup import
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import Download
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin
-from unit.backup.test_fetch import make_snapshot
 from unit.backup.world import NOW, MemoryStore
+from unit.catalog.test_fetch import make_snapshot
 
 
 @pytest.fixture

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.lineage import Identity, Line
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.lineage import Identity, Line
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import StoredSnapshot
 from unit.vault.fake import URL, FakeVault

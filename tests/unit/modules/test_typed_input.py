@@ -10,7 +10,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.action.vault_protection import _read_admin
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.stores import FilterModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import fetch, retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection

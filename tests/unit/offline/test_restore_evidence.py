@@ -15,15 +15,15 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, first_runs, snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.evidence import add_trial, read_tallies
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import judge_newest, read_history
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import PROOF, RESTORE, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.restore_schedule import (
     ROUND_SECONDS,
     check_schedule,
     find_overdue_time,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ContentError, RestoredNodeError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.evidence import add_trial, read_tallies
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import judge_newest, read_history
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import PROOF, RESTORE, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import agent_units
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.local_server import run_program

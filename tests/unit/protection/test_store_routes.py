@@ -10,10 +10,10 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import format_for_diff
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrows import Fit, locate_escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import EMPTY
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import Fit, locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import EMPTY
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
     agents,

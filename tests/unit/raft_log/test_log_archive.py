@@ -13,13 +13,13 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigError,
     NewerFormatError,
     RefusedError,
     StoreError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import segments
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.archive import (
     UnauthenticatedError,

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover import progress, snapshot_steps
-from unit.backup.test_description import write_snapshot
+from unit.catalog.test_description import write_snapshot
 from unit.recovery.two_sites import STAGED, A, B, TwoSites
 
 ENCRYPTED = {"type": "filesystem", "path": "/backups", "age_recipients": ["age1recipient"]}

@@ -8,7 +8,6 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import PROOF, RESTORE, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.verified_upload import (
     mark_unchanged,
 )
@@ -17,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RecoveryError,
     VaultApiError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import PROOF, RESTORE, make_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import canary_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import context as context_module
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host

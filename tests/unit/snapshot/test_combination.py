@@ -9,9 +9,9 @@ import tarfile
 from datetime import datetime, timedelta, timezone
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import list_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrow_check import check_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import list_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import escrow_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.combination import combine

@@ -15,9 +15,6 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.description import describe
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     NewerFormatError,
@@ -25,6 +22,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotMismatchError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.description import describe
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import (
     RunResult,

@@ -13,14 +13,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from botocore.exceptions import ClientError
 from botocore.response import StreamingBody
-from unit.backup.test_fetch import add, make_snapshot
 from unit.backup.world import MemoryStore
+from unit.catalog.test_fetch import add, make_snapshot
 from unit.stores.test_s3_store import NOW, client, make_store
 
 __all__ = ["client"]

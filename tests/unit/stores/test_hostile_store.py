@@ -12,17 +12,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import Retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Destination
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.take import Upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, S3Error
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
-from unit.backup.test_fetch import DAY, add
 from unit.backup.world import LINE, NOW, MemoryStore
+from unit.catalog.test_fetch import DAY, add
 from unit.test_untrusted import hostile
 
 

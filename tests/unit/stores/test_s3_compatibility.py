@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import list_copies
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import list_copies
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import s3_client, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from botocore.exceptions import SSLError

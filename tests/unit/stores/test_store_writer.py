@@ -19,10 +19,6 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state, take
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.catalog import affects_one_item, list_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import describe_not_found, fetch, find
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.generations import read_generations
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
@@ -31,6 +27,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotMismatchError,
     StoreError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import affects_one_item, list_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import describe_not_found, fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.generations import read_generations
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
@@ -39,9 +39,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_upl
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from botocore.response import StreamingBody
 from lab import archives
-from unit.backup.test_fetch import DAY, add
 from unit.backup.test_job import serve, world  # noqa: F401 - world is a fixture
 from unit.backup.world import NOW, MemoryStore, World
+from unit.catalog.test_fetch import DAY, add
 from unit.vault.fake import URL, FakeVault, errors, node
 
 

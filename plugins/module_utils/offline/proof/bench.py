@@ -11,9 +11,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from ...backup.fetch import FetchResult
 from ...base.files import new_file
 from ...base.paths import make_directory, open_for_reading
+from ...catalog.fetch import FetchResult
 from ...node.public_config import PublicConfig
 from ...recovery.engine.settings import Settings
 from ...snapshot.passport import Passport, get_passport

@@ -10,9 +10,9 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from ...backup.fetch import FetchResult
-from ...backup.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
 from ...base.errors import CustodesError, NodeStartError, VaultConfigError, VaultError
+from ...catalog.fetch import FetchResult
+from ...catalog.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
 from ...recovery.restore.escrow_choice import find_obstacle, list_candidates
 from ...snapshot.combination import combine
 from ...snapshot.key_check import shares_match

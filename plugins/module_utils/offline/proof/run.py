@@ -10,11 +10,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ...backup.evidence import add_trial, summarize_found
-from ...backup.fetch import LATEST, FetchResult
-from ...backup.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Trial, make_trial
 from ...base.errors import CustodesError, RestoredNodeError, SnapshotError
 from ...base.times import format_utc
+from ...catalog.evidence import add_trial, summarize_found
+from ...catalog.fetch import LATEST, FetchResult
+from ...catalog.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Trial, make_trial
 from ...recovery.engine import manifest_defaults
 from ...stores import open_store
 from ...stores.base import Store

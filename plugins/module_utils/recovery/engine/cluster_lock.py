@@ -18,10 +18,10 @@ from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-from ...backup.catalog import isolate_store
 from ...base.errors import FileError, RecoveryError
 from ...base.text import escape_line
 from ...base.untrusted import sanitize
+from ...catalog.copies import isolate_store
 from ...snapshot.manifest import FORMAT
 from ...stores import open_store
 from ...stores.base import LOCK, MANIFEST_SUFFIX, Store

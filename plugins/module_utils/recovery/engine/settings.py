@@ -11,11 +11,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from ...backup.choice import CANDIDATES
-from ...backup.escrows import locate_escrow
 from ...backup.schedule import DEFAULT_RPO
 from ...base.errors import RecoveryError
 from ...base.redaction import hide_url
+from ...catalog.choice import CANDIDATES
+from ...catalog.escrows import locate_escrow
 from ...net.addresses import has_credentials, normalize_address
 from ...snapshot.names import is_in_date_folder
 from ...vault.key_shares import describe_invalid, drop_repeated, find_key_shares

@@ -11,11 +11,11 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, cast
 
-from ...backup.description import describe as describe_snapshot
 from ...backup.download import take_snapshot
 from ...base.errors import CustodesError, RecoveryError, SnapshotError
 from ...base.files import write_json
 from ...base.paths import remove_file
+from ...catalog.description import describe as describe_snapshot
 from ...node.export import LAST_SNAPSHOT
 from ...snapshot.manifest import Manifest, manifest_path
 from ..common.failure_steps import get_failure

@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime, timezone
 from typing import NamedTuple
 
-from ...backup.catalog import Copy, may_affect_one_item
-from ...backup.clusters import read_keys
-from ...backup.escrows import Escrow, get_marks, list_escrows
 from ...base.errors import FileError, SnapshotError
 from ...base.times import format_time
+from ...catalog.clusters import read_keys
+from ...catalog.copies import Copy, may_affect_one_item
+from ...catalog.escrows import Escrow, get_marks, list_escrows
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.keys import Keys
 from ...snapshot.manifest import Manifest

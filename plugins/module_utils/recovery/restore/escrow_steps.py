@@ -12,13 +12,13 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ...backup.catalog import Copy
-from ...backup.clusters import is_same_line, read_keys
-from ...backup.escrows import get_marks
-from ...backup.fetch import LATEST, FetchResult, fetch
-from ...backup.restore_tests import describe_damage
 from ...base.errors import RecoveryError, SnapshotError
 from ...base.files import write_json
+from ...catalog.clusters import is_same_line, read_keys
+from ...catalog.copies import Copy
+from ...catalog.escrows import get_marks
+from ...catalog.fetch import LATEST, FetchResult, fetch
+from ...catalog.restore_tests import describe_damage
 from ...snapshot import combination
 from ...snapshot.chosen import ChosenSnapshot, describe_content
 from ...snapshot.keys import Keys

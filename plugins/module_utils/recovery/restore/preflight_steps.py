@@ -13,14 +13,14 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
-from ...backup.catalog import Copy
-from ...backup.evidence import read_trials, summarize_found
-from ...backup.fetch import FetchResult
-from ...backup.proven import judge
 from ...base.errors import CustodesError, RecoveryError
 from ...base.redaction import hide_url
 from ...base.text import escape_line
 from ...base.times import format_utc
+from ...catalog.copies import Copy
+from ...catalog.evidence import read_trials, summarize_found
+from ...catalog.fetch import FetchResult
+from ...catalog.proven import judge
 from ...node.origin_query import query_nodes
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_dependencies

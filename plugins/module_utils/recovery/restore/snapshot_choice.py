@@ -9,13 +9,13 @@ from collections.abc import Sequence
 from datetime import datetime, timezone
 from pathlib import Path
 
-from ...backup.choice import choose_in_stores, require_one_cluster
-from ...backup.fetch import LATEST, FetchResult, fetch, find
-from ...backup.roll_forward import ACCEPT_VARIABLE, Goal, roll_forward
 from ...base.errors import ConfigError, FileError, RecoveryError
 from ...base.files import explain
 from ...base.module_options import empty_options
 from ...base.paths import make_directory
+from ...catalog.choice import choose_in_stores, require_one_cluster
+from ...catalog.fetch import LATEST, FetchResult, fetch, find
+from ...catalog.roll_forward import ACCEPT_VARIABLE, Goal, roll_forward
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
 from ...stores import open_store

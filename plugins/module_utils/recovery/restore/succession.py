@@ -8,8 +8,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-from ...backup.lineage import identify
 from ...base.errors import VaultError
+from ...catalog.lineage import identify
 from ...snapshot.manifest import Manifest
 from ..common.backup_steps import request_check
 from ..engine.context import Context

@@ -8,12 +8,12 @@ from datetime import datetime, timezone
 from functools import partial
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import MixedClustersError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import (
     choose_in_stores,
     require_one_cluster,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import MixedClustersError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.requirements import (
     Source,
     check_version,

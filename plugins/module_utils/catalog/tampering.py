@@ -11,7 +11,7 @@ from datetime import datetime
 from ..base.errors import FileError, RefusedError, SnapshotError
 from ..snapshot.names import SUFFIX, UNKNOWN_TIME, cluster_in_name
 from ..stores.base import Store
-from .catalog import isolate_store
+from .copies import isolate_store
 from .fetch import FetchResult
 
 Fetch = Callable[[Sequence[Store]], FetchResult]

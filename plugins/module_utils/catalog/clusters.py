@@ -18,7 +18,7 @@ from ..base.text import escape_line
 from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import cluster_in_name
-from .catalog import MAX_COMPARED, MAX_UNREADABLE_MANIFESTS, Copy, isolate_store, may_affect_one_item, order
+from .copies import MAX_COMPARED, MAX_UNREADABLE_MANIFESTS, Copy, isolate_store, may_affect_one_item, order
 from .lineage import Identity, Line, Relation, identify, relate
 
 RECENT = timedelta(days=2)

@@ -20,7 +20,7 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.passport import describe_node, get_passport
 from ..stores.base import KIT_RECORD, Store
 from ..vault.products import parse_version
-from .catalog import isolate_store
+from .copies import isolate_store
 from .evidence import read_if_present
 
 FORMAT = 1

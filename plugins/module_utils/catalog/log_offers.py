@@ -15,8 +15,8 @@ from ..raft_log.archive import Archive, open_archive
 from ..raft_log.reading import Reading
 from ..snapshot.manifest import Manifest
 from ..stores.base import Store
-from .catalog import Copy, isolate_store
 from .clusters import is_same_line
+from .copies import Copy, isolate_store
 from .fetch import FetchResult
 
 _MAX_BASES = 3

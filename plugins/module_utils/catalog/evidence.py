@@ -22,7 +22,7 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.names import format_taken_at, taken_at
 from ..snapshot.passport import get_passport
 from ..stores.base import EVIDENCE, MANIFEST_SUFFIX, Store
-from .catalog import MAX_COMPARED, Copy, isolate_store, list_store
+from .copies import MAX_COMPARED, Copy, isolate_store, list_store
 from .fetch import FetchResult
 from .proven import KEY_MARKS, PROOF, RESTORE, RESTORE_TEST, Trial, make_trial
 from .restore_tests import PASSED, read_restore_test

@@ -13,16 +13,16 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.restore_test import RestoreTest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import restore_note
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import choose_in_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.clusters import is_same_line
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.history import read_history
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.lineage import describe_source
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.staging import list_staged, stage_newest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     MixedClustersError,
     ProtectionError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import choose_in_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.clusters import is_same_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import read_history
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.lineage import describe_source
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import _read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from lab import archives

@@ -4,7 +4,8 @@
 """What the evidence proves, as a table."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import (
     COUNTS,
     LOGIN,
     PROOF,
@@ -12,7 +13,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.proven
     judge,
     make_trial,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
 
 NOW = 1000
 

@@ -9,13 +9,13 @@ import json
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.risks import find_risks
 from lab import archives
-from unit.backup.test_fetch import DAY, add
 from unit.backup.test_job import serve, world  # noqa: F401 - world is a fixture
 from unit.backup.world import NOW, MemoryStore, World
+from unit.catalog.test_fetch import DAY, add
 from unit.modules.runner import Runner
 from unit.recovery.test_preflight import SNAPSHOT, decide, fresh_node
 

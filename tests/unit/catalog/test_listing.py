@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The warning about a store whose directory does not exist."""
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import describe_missing
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import describe_missing
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 
 

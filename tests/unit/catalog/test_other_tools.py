@@ -18,10 +18,6 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_tools
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.diff import compare
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.inventory import take_inventory
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.verified_upload import (
     VerifiedUpload,
 )
@@ -31,6 +27,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     SnapshotMismatchError,
     StoreError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.diff import compare
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.inventory import take_inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.restore_test import _find_newest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.compression import unwrap
@@ -39,8 +39,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 imp
 from botocore.exceptions import ClientError
 from botocore.response import StreamingBody
 from lab import archives
-from unit.backup.test_fetch import DAY
 from unit.backup.world import NOW
+from unit.catalog.test_fetch import DAY
 
 
 def days_ago(days):

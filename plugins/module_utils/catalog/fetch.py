@@ -23,7 +23,7 @@ from ..snapshot.manifest import Manifest, check_fields, manifest_path, read_mani
 from ..snapshot.names import SUFFIX, UNKNOWN_TIME, format_taken_at, get_local_name, is_snapshot_name, taken_at
 from ..stores.base import Store, StoredSnapshot, is_valid_name, limit_size
 from ..stores.filesystem import FilesystemStore
-from .catalog import (
+from .copies import (
     MAX_CLOCK_SKEW,
     MAX_COMPARED,
     Copy,

@@ -23,7 +23,7 @@ from ..snapshot.names import (
     is_snapshot_name,
 )
 from ..stores.base import MAX_NAME_BYTES, Listing, Store, is_readable_name
-from .catalog import MAX_COMPARED, Copy, date_by_header, isolate_store, list_copies, may_affect_one_item, order
+from .copies import MAX_COMPARED, Copy, date_by_header, isolate_store, list_copies, may_affect_one_item, order
 
 MAX_HEADERS = 1000
 """Maximum number of tar headers to read in a store, among the names with a time and among those without."""

@@ -20,7 +20,7 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.names import ESCROW_FOLDER
 from ..snapshot.passport import Passport
 from ..stores.base import Store
-from .catalog import MAX_COMPARED, Copy, iter_valid_copies
+from .copies import MAX_COMPARED, Copy, iter_valid_copies
 from .inventory import take_inventory
 
 MARKS = ("root_key_mark", "recovery_key_mark")

@@ -10,8 +10,6 @@ from types import SimpleNamespace
 from unittest import mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import diff, roll_forward
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.choice import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ContentError,
     RecoveryError,
@@ -20,6 +18,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import diff, roll_forward
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import kinds
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.changes import Timeline

@@ -14,10 +14,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import fetch as fetch_module
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import FetchResult, fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, SnapshotError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import fetch as fetch_module
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import FetchResult, fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from lab import archives
 from unit.backup.world import NOW, MemoryStore

@@ -12,7 +12,7 @@ from ..base.files import explain
 from ..snapshot.chosen import ChosenSnapshot, describe_content
 from ..snapshot.manifest import read_manifest, verify
 from ..snapshot.names import format_taken_at
-from .catalog import get_time
+from .copies import get_time
 
 
 def describe(path: Path) -> ChosenSnapshot:

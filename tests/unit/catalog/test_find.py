@@ -11,9 +11,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import FetchResult, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import FetchResult, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotInfo
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from lab import archives

@@ -13,8 +13,8 @@ from pathlib import Path
 from ..base.errors import CustodesError, MixedClustersError
 from ..snapshot.manifest import read_manifest, verify
 from ..stores.base import Store
-from .catalog import Copy
 from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals
+from .copies import Copy
 from .fetch import FetchResult, fetch
 from .tampering import Fetch, fetch_despite_tampering
 

@@ -9,16 +9,16 @@ import hashlib
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.description import describe
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.fetch import fetch, find
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.description import describe
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.diagnosis import explain_key_shares
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.encrypted import EncryptedStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from lab import archives
-from unit.backup.test_fetch import DAY, add
 from unit.backup.world import NOW, MemoryStore
+from unit.catalog.test_fetch import DAY, add
 
 
 def days_ago(days, index=4711):

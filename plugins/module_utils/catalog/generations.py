@@ -16,7 +16,7 @@ from ..net.deadline import start_in_thread
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import get_passport
 from ..stores.base import StoredSnapshot
-from .catalog import Copy
+from .copies import Copy
 from .lineage import Line, identify
 
 MAX_READ = 128

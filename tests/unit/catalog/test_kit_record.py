@@ -9,14 +9,14 @@ import json
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.kit_record import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import NewerFormatError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import (
     compare,
     describe_kit,
     find_newest,
     read_kit_record,
     write_kit_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from pyrage import x25519
 from unit.closed_port import CLOSED

@@ -14,7 +14,7 @@ from ..base.errors import FileError
 from ..base.text import escape_line
 from ..snapshot.names import UNKNOWN_TIME, format_taken_at
 from ..stores.base import Store
-from .catalog import (
+from .copies import (
     MAX_COMPARED,
     Copy,
     describe_ignored,

@@ -12,7 +12,7 @@ from typing import TypedDict
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import get_passport
 from ..stores.base import Store
-from .catalog import iter_valid_copies
+from .copies import iter_valid_copies
 from .evidence import read_trials, summarize
 from .inventory import take_inventory
 from .proven import Standing, Trial, judge
