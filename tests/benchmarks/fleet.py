@@ -62,7 +62,7 @@ def measure_simulated(directory: Path) -> Iterator[Row]:
         environment = simulate_fleet(directory / str(count), count)
         command = [*build_command("assess_hosts", directory / str(count)), "-e", "host_detection_since=4h"]
         costs[count] = Cost.of([run(command, {**ENVIRONMENT, **environment})])
-    for what, name in (("time", "seconds"), ("memory", "mib")):
+    for what, name in (("CPU time", "cpu"), ("memory", "mib")):
         growth = getattr(costs[LARGE], name) / getattr(costs[SMALL], name) * SMALL / LARGE
         label = f"assess_hosts, {what} for each of {LARGE} simulated hosts vs each of {SMALL}"
         yield Row(label, growth, "x", GROWTH_GOAL, ours=costs[LARGE], theirs=costs[SMALL])
