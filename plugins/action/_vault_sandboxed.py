@@ -17,8 +17,11 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, EscrowError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_namesake, settle_namesake
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow, operations
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
@@ -73,6 +76,8 @@ class ActionModule(Action):
             lender = Lender.find(variables) if is_default_place and needs_node else None
         except (CustodesError, ValueError) as error:
             return {"failed": True, "msg": str(error)}
+        if module == "vault_snapshot_diff_info" and not host:
+            given = settle_diff(given)
         if not host and not lender:
             return dict(self._execute_module(f"custodes.security_dr.{module}", given, task_vars=variables))
         allow_ssh(variables)
@@ -147,6 +152,16 @@ class ActionModule(Action):
             present = {name: path for name, path in files.items() if Path(path).is_file()}
             uploads = stack.enter_context(uploaded(self._connection, channel.host.name, present))
             return channel.run(module, {**request, **loan, **uploads, "check_mode": self._task.check_mode})
+
+
+def settle_diff(given: Options) -> Options:
+    """Replace a name with its path if only the controller has it. The module runs in another directory."""
+    settled = dict(given)
+    for name in ("old", "new"):
+        request = Request.parse(str(given.get(name) or ""))
+        if namesake := find_namesake(request.text, controller_path):
+            settled[name] = settle_namesake(request, namesake, given.get("stores") or [], Display().warning).text
+    return settled
 
 
 def _validate(module: str, given: Options) -> Options:

@@ -23,6 +23,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recove
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_namesake, read_request
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import read_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
@@ -46,7 +48,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebu
     NamespaceRun,
     RebuildRun,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import is_in_date_folder
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
     STORES_SPEC,
     is_url,
@@ -163,7 +164,7 @@ class ActionModule(Action):
             return options
         read = self._read_optional_stores if options.get("failover") else self._read_stores
         if stores := [drop_backup_options(store) for store in read("vault_store")]:
-            return {**options, "store": stores, "has_default_store": True, "snapshot": snapshot or "latest"}
+            return {**options, "store": stores, "has_default_store": True, "snapshot": snapshot or LATEST}
         return options
 
     def _read_stores(self, name: str) -> list[dict[str, Any]]:
@@ -220,15 +221,14 @@ def _survey_namespace(settings: Settings, variables: Mapping[str, Any]) -> tuple
 
 def is_outside_store(snapshot: str) -> bool:
     """Return whether vault_recovery_snapshot names a file, a directory or a URL, and not a snapshot in a store."""
-    if snapshot in ("", "latest", "previous"):
-        return False
-    has_directory = "/" in snapshot and not is_in_date_folder(snapshot)
-    return has_directory or os.path.lexists(controller_path(snapshot))
+    is_path = read_request(snapshot, has_store=True).is_path
+    return is_path or bool(find_namesake(snapshot, controller_path))
 
 
 def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> Settings:
     """Return the settings from the role's variables and the inventory. Raises RecoveryError."""
     options = clean_secrets(normalize_lists(options))
+    names_url = is_url(str(options.get("snapshot") or ""))
     options = {**options, **_read_stores(options)}
     for name, spec in _OPTIONS.items():
         if spec["type"] is SECONDS and options.get(name) is not None:
@@ -250,11 +250,11 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
     )
     values["tls_server_name"] = values.get("tls_server_name") or read_option(os.environ, "tls_server_name") or ""
     snapshot = values.get("snapshot", "")
-    is_path = "/" in snapshot or not (store or snapshot in ("latest", "previous"))
     try:
-        if store and is_in_date_folder(snapshot):
-            is_path = os.path.lexists(controller_path(snapshot))
-        for name in ("directory", "ca_cert", "metrics_file", *(["snapshot"] if is_path else [])):
+        if not (names_url or values.get("quorum")):
+            values["namesake"] = find_namesake(snapshot, controller_path)
+        values["snapshot"] = read_request(snapshot, controller_path, has_store=bool(store)).text
+        for name in ("directory", "ca_cert", "metrics_file"):
             values[name] = controller_path(values.get(name, ""))
         values["auth"] = controller_connection(values["auth"], environment=False)
         values["kubernetes"] = controller_kubeconfig(values.get("kubernetes", {}))

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 
 DOCUMENTATION = r"""
@@ -16,6 +17,8 @@ short_description: Find the stores and the name of a snapshot
 version_added: 1.1.0
 description:
   - A URL or a path brings its own store. A name, such as V(latest) or V(2026-12-01/node.snap), uses O(stores).
+  - With O(controller), a name is a local file if that exists and O(stores) lack the name.
+    The filter reads the stores only if the file exists.
 author: the custodes.security_dr authors (@custodes)
 positional: name, stores
 options:
@@ -55,9 +58,10 @@ def snapshot_source(
     value: object, name: str, stores: Sequence[Mapping[str, Any]], controller: bool = False
 ) -> dict[str, Any]:
     """Return the stores and the name of the snapshot."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import find_source
+    from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_source
 
-    found, snapshot = find_source(str(value or ""), name, stores, controller_path if controller else None)
+    resolve = controller_path if controller else None
+    found, snapshot = find_source(str(value or ""), name, stores, resolve, Display().warning)
     return {"stores": found, "snapshot": snapshot}
 
 

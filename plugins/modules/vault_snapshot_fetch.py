@@ -204,7 +204,7 @@ key_counts:
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import fetch_state
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import LATEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC

@@ -19,8 +19,9 @@ from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
 from ..catalog import diff
 from ..catalog.choice import CANDIDATES, fetch_state
-from ..catalog.fetch import LATEST, PREVIOUS, FetchResult, describe_foreign, fetch
+from ..catalog.fetch import FetchResult, describe_foreign, fetch
 from ..catalog.listing import summarize_stores
+from ..catalog.request import LATEST, PREVIOUS
 from ..snapshot.names import cluster_in_name
 from ..stores import open_store
 from ..stores.base import Store

@@ -19,9 +19,10 @@ from ..catalog.clusters import read_keys
 from ..catalog.copies import order, sort_newest_first
 from ..catalog.escrows import Escrow, find_best, list_escrows, locate_escrow
 from ..catalog.evidence import read_trials
-from ..catalog.fetch import LATEST, FetchResult, preview
+from ..catalog.fetch import FetchResult, preview
 from ..catalog.inventory import take_inventory
 from ..catalog.kit_record import KitRecord, read_kit_record
+from ..catalog.request import LATEST
 from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, predict_by_marks
 from ..snapshot.passport import get_passport
 from ..stores import open_store

@@ -15,7 +15,7 @@ from typing import IO
 
 from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
 from ..base.files import explain, new_file, write_json
-from ..base.times import normalize_time, parse_datetime
+from ..base.times import parse_datetime
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.chosen import ChosenSnapshot, Replay, RestoreTest, describe_content
 from ..snapshot.compression import unwrap
@@ -38,21 +38,13 @@ from .copies import (
 )
 from .generations import describe_later_rekey
 from .inventory import MAX_HEADERS, Inventory, get_likely_time, take_inventory
+from .request import LATEST as LATEST  # noqa: PLC0414
+from .request import PREVIOUS, Kind, Request
+from .request import parse_cutoff as parse_cutoff  # noqa: PLC0414
 from .restore_tests import describe_damage, read_restore_test
-
-LATEST, PREVIOUS = "latest", "previous"
-
 
 _MAX_REJECTED = 100
 _MAX_UNDATED = 10
-
-
-def parse_cutoff(name: str) -> datetime | None:
-    """Return the time that a request is for, or None if it is a name or a keyword."""
-    try:
-        return parse_datetime(normalize_time(name))
-    except ValueError:
-        return None
 
 
 def _select_by_name(inventory: Inventory, name: str) -> list[Copy]:
@@ -68,14 +60,15 @@ def _select_by_name(inventory: Inventory, name: str) -> list[Copy]:
     )
 
 
-def _select_by_age(inventory: Inventory, name: str, cutoff: datetime | None, now: datetime) -> list[Copy]:
+def _select_by_age(inventory: Inventory, request: Request, now: datetime) -> list[Copy]:
     """Return the copies to try: those with a manifest, newest first, and then the others."""
+    cutoff = request.time
     own, foreign = (
         [copy for copy in copies if cutoff is None or UNKNOWN_TIME < copy.entry.taken_at <= cutoff]
         for copies in (inventory.own, inventory.foreign)
     )
     own = sort_newest_first(own, now)
-    if name == PREVIOUS and own:
+    if request.kind is Kind.PREVIOUS and own:
         foreign = [copy for copy in foreign if UNKNOWN_TIME < copy.entry.taken_at < own[0].entry.taken_at]
     # A copy that has lost its manifest is not foreign. The manifest in another store may flag it.
     names = {copy.entry.name for copy in inventory.own}
@@ -265,15 +258,15 @@ def _choose(
     load: Callable[[Copy, Manifest | None], FetchResult],
 ) -> FetchResult:
     """Return the first snapshot that `load` accepts. See `fetch`."""
-    cutoff = parse_cutoff(name)
-    cutoff = cutoff if cutoff and cutoff.tzinfo else None
-    by_name = cutoff is None and name not in (LATEST, PREVIOUS)
+    request = Request.parse(name)
+    cutoff = request.time
+    by_name = request.kind is Kind.NAME
     if by_name:
         inventory = take_inventory(stores, name=name, limit=0)
         chosen = _select_by_name(inventory, name)
     else:
         inventory = take_inventory(stores, limit=max(candidates, MAX_COMPARED), before=cutoff)
-        chosen = _select_by_age(inventory, name, cutoff, now)
+        chosen = _select_by_age(inventory, request, now)
 
     def load_copy(copy: Copy, manifest: Manifest | None) -> FetchResult:
         fetched = load(copy, manifest)
@@ -282,7 +275,7 @@ def _choose(
         return fetched
 
     fetched, rejected = _find_first_usable(
-        chosen, load_copy, candidates, by_name=by_name, skip_newest=name == PREVIOUS, seal_type=seal_type
+        chosen, load_copy, candidates, by_name=by_name, skip_newest=request.kind is Kind.PREVIOUS, seal_type=seal_type
     )
     searched = [] if by_name else stores
     if fetched is None:
@@ -295,7 +288,7 @@ def _choose(
             [copy for copy in chosen if copy.entry.has_manifest] if fetched.manifest else [*chosen, *inventory.unread]
         )
         _note_alternatives(fetched, peers, cutoff, seal_type)
-    if not by_name and name != PREVIOUS:
+    if not by_name and request.kind is not Kind.PREVIOUS:
         _report_newer_foreign(fetched, inventory.foreign, cutoff or now + MAX_CLOCK_SKEW)
     fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, inventory.own)
     return fetched

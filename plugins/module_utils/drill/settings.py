@@ -14,6 +14,7 @@ from typing import Any
 from ..base.errors import DrillError
 from ..base.times import normalize_time, parse_exact_time
 from ..base.user import user_name
+from ..catalog.request import LATEST
 from ..net.addresses import normalize_address
 from ..vault.addresses import spelled_as
 
@@ -228,7 +229,7 @@ def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
         )
     if "vault" in scope and settings.has_dr_cluster:
         yield from _check_dr_cluster(settings)
-    elif "vault" in scope and settings.vault_recovery_snapshot not in ("", "latest"):
+    elif "vault" in scope and settings.vault_recovery_snapshot not in ("", LATEST):
         yield (
             "Without hosts in the group vault_dr, the drill restores only the newest snapshot of a store. Set "
             "vault_recovery_snapshot to latest, or set dr_drill_vault_hosts."

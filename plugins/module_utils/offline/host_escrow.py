@@ -11,7 +11,7 @@ from typing import Any
 
 from ..base.errors import EscrowError
 from ..catalog.escrows import locate_escrow
-from ..catalog.fetch import LATEST
+from ..catalog.request import LATEST
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..vault.key_shares import parse_key_shares

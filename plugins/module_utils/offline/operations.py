@@ -12,8 +12,10 @@ from typing import Any
 
 from ..base.durations import SECONDS
 from ..base.errors import StoreError
+from ..catalog.request import LATEST, PREVIOUS
+from ..catalog.sources import find_source
 from ..stores import open_store
-from ..stores.options import STORES_SPEC, find_source
+from ..stores.options import STORES_SPEC
 from ..vault.key_shares import parse_key_shares
 from . import escrow
 from .node_options import NODE_SPEC
@@ -22,7 +24,7 @@ from .single_secrets import JOB_SPEC, Job, run_comparison, run_restore
 
 COMPARE_SPEC: dict[str, dict[str, Any]] = {
     **JOB_SPEC,
-    "snapshot": {"type": "str", "default": "latest"},
+    "snapshot": {"type": "str", "default": LATEST},
     "paths": {"type": "list", "elements": "str", "required": True},
     "since": {"type": "str"},
     "only_missing": {"type": "bool", "default": False},
@@ -57,8 +59,8 @@ ESCROW_SPEC: dict[str, dict[str, Any]] = {
 DIFF_SPEC: dict[str, dict[str, Any]] = {
     **STORES_SPEC,
     **NODE_SPEC,
-    "old": {"type": "str", "default": "previous"},
-    "new": {"type": "str", "default": "latest"},
+    "old": {"type": "str", "default": PREVIOUS},
+    "new": {"type": "str", "default": LATEST},
     "depth": {"type": "str", "choices": ["storage", "objects"], "default": "storage"},
     "paths": {"type": "list", "elements": "str", "default": ["*"]},
     "namespace": {"type": "str"},

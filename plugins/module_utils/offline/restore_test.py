@@ -33,10 +33,11 @@ from ..base.times import format_now
 from ..base.untrusted import sanitize
 from ..catalog.copies import isolate_store, iter_valid_copies, sort_newest_first
 from ..catalog.evidence import add_trial, read_record, summarize_found
-from ..catalog.fetch import LATEST, FetchResult
+from ..catalog.fetch import FetchResult
 from ..catalog.history import EMPTY, judge_newest, read_history
 from ..catalog.inventory import get_likely_time, take_inventory
 from ..catalog.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, list_own, make_trial
+from ..catalog.request import LATEST
 from ..catalog.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..node import agent_units
 from ..snapshot import manifest as manifests

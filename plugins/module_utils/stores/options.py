@@ -22,7 +22,7 @@ from ..base.durations import DAYS, HOURS, WHOLE_DAYS, WHOLE_SECONDS
 from ..base.errors import StoreError
 from ..base.text_files import trim_pasted
 from ..base.untrusted import load_json
-from ..snapshot.names import is_in_date_folder, is_snapshot_name
+from ..snapshot.names import is_snapshot_name
 
 TIMEOUT = 60
 """Default of the option timeout, in seconds."""
@@ -209,36 +209,10 @@ def locate_snapshot(url: str, name: str, known: Sequence[Mapping[str, Any]]) -> 
     return parse_store({**(similar[0] if similar else {}), **place}, name), snapshot
 
 
-def find_source(
-    text: str, name: str, known: Sequence[Mapping[str, Any]], resolve: Resolve = None
-) -> tuple[list[Mapping[str, Any]], str]:
-    """Return the stores to search and the snapshot's name there. Only a URL or a path brings its own store.
-
-    Args:
-        text: the value of the variable `name`.
-        known: the configured stores.
-        resolve: makes a path on this host absolute. Without it, a path must be absolute, and need not exist here.
-
-    Raises:
-        StoreError: the URL is invalid, or the path does not exist.
-    """
-    if is_url(text):
-        store, snapshot = locate_snapshot(text, name, known)
-        if store["type"] != "filesystem":
-            return [store], snapshot
-        text = parse_store(text, name)["path"]
-    if "/" not in text or not (resolve or text.startswith(("/", "~"))):
-        return list(known), text
-    path = resolve(text) if resolve else text
-    if resolve and not os.path.exists(path):
-        if known and is_in_date_folder(text):
-            return list(known), text
-        raise StoreError(f"Cannot use {name}: {path} is not a directory that you can open, and not a file.")
-    is_file = os.path.isfile(path) if resolve else is_snapshot_name(path)
-    directory, snapshot = os.path.split(path) if is_file else (path, "latest")
-    # A configured store may have the key that decrypts the directory.
-    same = [store for store in known if store.get("path") and _is_same(store["path"], directory)]
-    return same[:1] or [{"type": "filesystem", "path": directory}], snapshot
+def locate_directory(path: str, known: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
+    """Return the store of a directory. One of the `known` stores may have the key that decrypts it."""
+    same = (store for store in known if store.get("path") and _is_same(store["path"], path))
+    return next(same, {"type": "filesystem", "path": path})
 
 
 @contextmanager

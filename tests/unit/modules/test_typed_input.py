@@ -12,6 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_connecti
 from ansible_collections.custodes.security_dr.plugins.filter.stores import FilterModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
@@ -32,7 +33,7 @@ TIME = datetime(2026, 12, 29, 18, 9, tzinfo=timezone.utc)
     ],
 )
 def test_every_option_takes_a_printed_time(text):
-    assert fetch.parse_cutoff(text) == retention._read_time(text) == TIME
+    assert Request.parse(text).time == retention._read_time(text) == TIME
     assert job._parse_option("start", text) == Selection(["kv/a"], text)._since == TIME.timestamp()
 
 

@@ -14,9 +14,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_source
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
     ACCOUNT_VARIABLES,
-    find_source,
     parse_store,
     parse_stores,
 )

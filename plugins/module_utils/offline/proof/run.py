@@ -13,8 +13,9 @@ from typing import Any
 from ...base.errors import CustodesError, RestoredNodeError, SnapshotError
 from ...base.times import format_utc
 from ...catalog.evidence import add_trial, summarize_found
-from ...catalog.fetch import LATEST, FetchResult
+from ...catalog.fetch import FetchResult
 from ...catalog.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Trial, make_trial
+from ...catalog.request import LATEST
 from ...recovery.engine import manifest_defaults
 from ...stores import open_store
 from ...stores.base import Store

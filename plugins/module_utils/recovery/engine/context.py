@@ -86,12 +86,14 @@ class Context:
     decrypt: Callable[[str], str | None] = field(default=lambda _content: None, repr=False)
 
     def use_facts(self) -> None:
-        """Replace the settings that this recovery has outdated: the CA of the nodes, and the latest snapshot."""
+        """Replace the settings that this recovery has outdated: the CA of the nodes, and the snapshot."""
         ca_file = self.state.get("rebuild", {}).get("ca_file")
         if ca_file is not None:
             self.settings = replace(self.settings, ca_cert=ca_file and str(self.directory / ca_file))
+        if self.run.snapshot_path:
+            self.settings = replace(self.settings, snapshot=self.run.snapshot_path)
         restored = self.state.get("taken_over_from")
-        if restored and self.settings.snapshot in ("latest", "previous"):
+        if restored and self.settings.request.is_keyword:
             self.settings = replace(self.settings, snapshot=restored)
 
     def use_manifest(self) -> None:

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 from ...base import playbook_lock, runner
 from ...base.errors import RecoveryError
 from ...base.service_paths import make_work_directory
+from ...catalog.sources import settle_namesake
 from ...vault.addresses import spelled_as
 from ...vault.sites import PLAYBOOKS
 from ...vault.statefulset import open_statefulset
@@ -66,6 +67,7 @@ def start(
             f"resume it, and may find the nodes locked. Set {settings.directory_variable} to an absolute path on a "
             "persistent volume."
         )
+    request = settle_namesake(settings.request, settings.namesake, settings.stores, terminal.warn)
     opened = open_journal(directory, nodes, datetime.now(timezone.utc), settings.lock_id, writes=not check_mode)
     run = Run(
         nodes=nodes,
@@ -76,6 +78,7 @@ def start(
         kubernetes=kubernetes,
         check_mode=check_mode,
         resumed=opened.resumed,
+        snapshot_path=request.text if request != settings.request else "",
         host_settings={host.name: {"unit": host.unit} for host in settings.hosts if host.unit},
     )
     opened.journal.put(run)

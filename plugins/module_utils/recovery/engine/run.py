@@ -71,6 +71,7 @@ class Run(Stored):
     Attributes:
         nodes: addresses of the nodes that the next steps use. The first node is restored, or is a survivor.
         hosts: inventory host by the address of its node. Empty for pods.
+        snapshot_path: the local path that this run uses, because no store has the requested name.
         excluded: nodes of the cluster that are not part of this recovery, and join later.
         holder: the identity of this recovery in the locks on the nodes and in the store.
         lock: the lock of the recovery directory. None in check mode.
@@ -93,6 +94,7 @@ class Run(Stored):
     kubernetes: dict[str, Any] | None = None
     check_mode: bool = False
     resumed: bool = False
+    snapshot_path: str = ""
     step: str = "start"
     done: list[str] = field(default_factory=list)
     request: Request | None = None

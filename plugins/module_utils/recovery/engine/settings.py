@@ -16,8 +16,9 @@ from ...base.errors import RecoveryError
 from ...base.redaction import hide_url
 from ...catalog.choice import CANDIDATES
 from ...catalog.escrows import locate_escrow
+from ...catalog.request import LATEST, Request
+from ...catalog.sources import read_request
 from ...net.addresses import has_credentials, normalize_address
-from ...snapshot.names import is_in_date_folder
 from ...vault.key_shares import describe_invalid, drop_repeated, find_key_shares
 
 AUTH_OPTIONS = (
@@ -50,6 +51,7 @@ class Settings:
     """See roles/vault_recovery/meta/argument_specs.yml. Paths are absolute.
 
     Attributes:
+        namesake: the local path that vault_recovery_snapshot may mean. See catalog/sources.py.
         hosts: the hosts that may run the nodes.
         production: the hosts of both sites, on which the source cluster may still run.
         has_default_store: the stores are from vault_store, and not from a variable of the recovery.
@@ -69,6 +71,7 @@ class Settings:
 
     directory: str
     snapshot: str = ""
+    namesake: str = ""
     nodes: list[str] = field(default_factory=list)
     hosts: list[Host] = field(default_factory=list)
     production: list[Host] = field(default_factory=list)
@@ -143,9 +146,14 @@ class Settings:
         return "vault_quorum_directory" if self.quorum else "vault_recovery_directory"
 
     @property
+    def request(self) -> Request:
+        """The meaning of `snapshot`."""
+        return read_request(self.snapshot, has_store=bool(self.store))
+
+    @property
     def from_store(self) -> bool:
         """Whether the snapshot is in a store. A path overrides the store, so one variables file works for both."""
-        return bool(self.store) and ("/" not in self.snapshot or is_in_date_folder(self.snapshot))
+        return bool(self.store) and not self.request.is_path
 
     @property
     def stores(self) -> list[dict[str, Any]]:
@@ -253,7 +261,7 @@ class Settings:
             hosts=hosts,
             production=members,
             nodes=[],
-            snapshot=self.snapshot or "latest",
+            snapshot=self.snapshot or LATEST,
             confirm="",
             auth=self.auth if self.login else {**self.auth, "auth_method": "token"},
         )
@@ -296,7 +304,7 @@ class Settings:
                 "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set "
                 "vault_store to restore the latest snapshot of a store."
             )
-        if self.snapshot in ("latest", "previous") and not self.store and not self.failover_to:
+        if self.request.is_keyword and not self.store and not self.failover_to:
             yield (
                 f"The snapshot '{self.snapshot}' needs a store. Set vault_store, or set "
                 "vault_recovery_snapshot to the path of a snapshot or a directory."

@@ -10,6 +10,7 @@ from typing import Any
 
 from ...base.errors import RecoveryError
 from ...base.paths import make_directory
+from ...catalog.request import Kind
 from ...vault import voters
 from ...vault.health import read_autopilot
 from ...vault.products import OPENBAO, VAULT
@@ -67,7 +68,7 @@ def request_unblock(context: Context) -> list[Operation]:
 
 def _make_plan(context: Context, sites: Sites) -> SitePlan:
     settings = context.settings
-    has_other_snapshot = bool(settings.store) or settings.snapshot != "latest"
+    has_other_snapshot = bool(settings.store) or settings.request.kind is not Kind.LATEST
     return make_plan(sites, accepts_seal="seal_key" in settings.accepted_risks, has_other_snapshot=has_other_snapshot)
 
 

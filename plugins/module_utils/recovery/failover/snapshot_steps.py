@@ -16,6 +16,7 @@ from ...base.errors import CustodesError, RecoveryError, SnapshotError
 from ...base.files import write_json
 from ...base.paths import remove_file
 from ...catalog.description import describe as describe_snapshot
+from ...catalog.request import Kind
 from ...node.export import LAST_SNAPSHOT
 from ...snapshot.manifest import Manifest, manifest_path
 from ..common.failure_steps import get_failure
@@ -78,7 +79,7 @@ def _is_store_optional(context: Context) -> bool:
     """Return whether the staged snapshot will do, because it is recent, or nobody has chosen a store for this run."""
     settings = context.settings
     may_skip = settings.has_default_store or _is_staged_recent(context)
-    return may_skip and settings.snapshot == "latest" and bool(_get_staged(context))
+    return may_skip and settings.request.kind is Kind.LATEST and bool(_get_staged(context))
 
 
 def _get_age_identity(settings: Settings) -> str:
@@ -101,7 +102,7 @@ def asks_for_age_key(context: Context) -> bool:
 def describe_choice(context: Context) -> list[str]:
     """Return a line for the plan if a store may have a better snapshot than the staged one that the plan names."""
     stores = _list_better_stores(context)
-    if not stores or not _get_staged(context) or context.settings.snapshot != "latest":
+    if not stores or not _get_staged(context) or context.settings.request.kind is not Kind.LATEST:
         return []
     if _has_log(context.settings):
         reason = "The staged snapshot is a state without the archived log."
@@ -150,7 +151,7 @@ def _point_to_snapshot(context: Context, stores: list[dict[str, Any]]) -> Settin
     if isinstance(case, HandOver):
         path = directory / LAST_SNAPSHOT if case.has_last_snapshot else _take_trial_snapshot(context, directory)
         return replace(settings, snapshot=str(path), store={}, other_stores=[])
-    if settings.snapshot != "latest":
+    if settings.request.kind is not Kind.LATEST:
         return settings
     staged_copy = {"type": "filesystem", "path": str(directory)}
     if _get_staged(context).get("encrypted"):

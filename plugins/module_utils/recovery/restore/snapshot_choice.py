@@ -14,7 +14,8 @@ from ...base.files import explain
 from ...base.module_options import empty_options
 from ...base.paths import make_directory
 from ...catalog.choice import choose_in_stores, require_one_cluster
-from ...catalog.fetch import LATEST, FetchResult, fetch, find
+from ...catalog.fetch import FetchResult, fetch, find
+from ...catalog.request import LATEST, Kind
 from ...catalog.roll_forward import ACCEPT_VARIABLE, Goal, roll_forward
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
@@ -91,7 +92,7 @@ def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
     found = find(path / first.get("name", ""), candidates, datetime.now(timezone.utc), settings.seal or None)
     require_one_cluster(found, candidates)
     _refuse_unchecked_replay(context, found)
-    if not path.is_dir():
+    if settings.request.kind is Kind.FILE:
         return found
     # The directory may be a copy of a store, such as one on the nodes.
     log_key = next(filter(None, (store.get("log_key") for store in settings.stores)), None)
