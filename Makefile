@@ -76,6 +76,9 @@ upgrade: setup ## the built artifact upgrades a cluster of the previous release,
 controllers: setup ## ansible-core 2.16 without user namespaces, behind a jump host, and through ansible-runner, which takes root or sudo
 	@$(LAYERS) controllers
 
+histories: setup ## generated histories judge the backups and the recovery (SEED=N; ONLY="NAME or history": one; SHRINK=0: do not shorten failures)
+	@$(PYTHON) -m histories $(if $(SEED),--seed "$$SEED") $(if $(ONLY),--only "$$ONLY") $(if $(SHRINK),--shrink "$$SHRINK") $(if $(JOBS),--jobs "$$JOBS")
+
 compat: setup ## backup, recovery and upgrades on the other versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m compat $(ONLY)
 
@@ -122,4 +125,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test test-all variations unit unit-all lint sanity integration molecule failover fleet pki month kubernetes logs sites rebuild upgrade controllers compat matrix bench docs runbooks pictures dist release format setup lock clean
+.PHONY: help demo drill test test-all variations unit unit-all lint sanity integration molecule failover fleet pki month kubernetes logs sites rebuild upgrade controllers histories compat matrix bench docs runbooks pictures dist release format setup lock clean

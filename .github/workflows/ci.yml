@@ -24,7 +24,7 @@ jobs:
       matrix:
         command: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["test-all", "variations", "compat", "compat ONLY=repetitions", "matrix", "kubernetes", "pki", "demo"]' || '["test", "demo"]') }}
+          && '["test-all", "variations", "histories", "compat", "compat ONLY=repetitions", "matrix", "kubernetes", "pki", "demo"]' || '["test", "demo"]') }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
         with:
@@ -52,6 +52,9 @@ jobs:
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make ${{ matrix.command }}
         if: matrix.command != 'matrix' && matrix.command != 'kubernetes'
+        env:
+          # Each week, `make histories` plays other histories.
+          SEED: ${{ github.run_number }}
       - run: sudo chown --recursive root . && sudo env "PATH=$PATH" make ${{ matrix.command }}
         if: matrix.command == 'matrix' || matrix.command == 'kubernetes'
 

@@ -178,13 +178,8 @@ class World:
         return report
 
     def root_key_rotated(self):
-        self.is_dirty, client = True, self.cluster.client()
-        if self.cluster.server.product == "OpenBao":
-            client.write("sys/rotate/root")
-            return
-        nonce = client.write("sys/rekey/init", secret_shares=1, secret_threshold=1)["nonce"]
-        for share in self.shares:
-            client.write("sys/rekey/update", key=share, nonce=nonce)
+        self.is_dirty = True
+        rotate_root_key(self.cluster, self.shares)
 
     def locked(self):
         self.use_bucket(locked=True)
@@ -192,19 +187,7 @@ class World:
         self.protected()
 
     def escrowed(self):
-        options = node_options(self.lab, self.cluster, self.directory)
-        request = escrow.Request(
-            source=take_snapshot(self.cluster, self.directory / "source"),
-            shares=self.shares,
-            seal={self.cluster.seal_type: {**options["seal_options"], **options["seal_credentials"]}},
-            stores=[open_store(locate_escrow(self.store))],
-            canaries=[],
-            must_not_reach=[],
-            binary=options["vault_binary"],
-            work_directory=self.directory,
-            timeout=120,
-        )
-        escrow.run(request, os.environ, check_mode=False)
+        store_escrow(self.lab, self.cluster, self.shares, self.store, self.directory)
 
     def rekeyed(self, shares=3, threshold=2):
         """Replace the key shares, and destroy the previous ones."""
@@ -325,6 +308,32 @@ class World:
     def credentials_stolen(self):
         steal(self.s3.s3(), self.store["bucket"])
         return self.cluster_lost()
+
+
+def rotate_root_key(cluster, shares):
+    client = cluster.client()
+    if cluster.server.product == "OpenBao":
+        client.write("sys/rotate/root")
+        return
+    nonce = client.write("sys/rekey/init", secret_shares=1, secret_threshold=1)["nonce"]
+    for share in shares:
+        client.write("sys/rekey/update", key=share, nonce=nonce)
+
+
+def store_escrow(lab, cluster, shares, store, directory):
+    options = node_options(lab, cluster, directory)
+    request = escrow.Request(
+        source=take_snapshot(cluster, directory / "source"),
+        shares=shares,
+        seal={cluster.seal_type: {**options["seal_options"], **options["seal_credentials"]}},
+        stores=[open_store(locate_escrow(store))],
+        canaries=[],
+        must_not_reach=[],
+        binary=options["vault_binary"],
+        work_directory=directory,
+        timeout=120,
+    )
+    escrow.run(request, os.environ, check_mode=False)
 
 
 def make_static_key(name):

@@ -12,7 +12,7 @@ import struct
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import TracebackType
@@ -89,6 +89,7 @@ class FaultyS3:
         self._upstream = urlsplit(upstream).netloc
         self._faults: list[Fault] = []
         self._guard = threading.Lock()
+        self._gate = threading.Lock()
         self._healed = threading.Event()
         self._server = ThreadingHTTPServer(("127.0.0.1", 0), self._handler())
         self.endpoint = f"http://127.0.0.1:{self._server.server_port}"
@@ -122,6 +123,12 @@ class FaultyS3:
         with self._guard:
             self._faults.clear()
             self._healed.set()
+
+    @contextmanager
+    def holding(self) -> Iterator[None]:
+        """Delay all requests until the end of the block."""
+        with self._gate:
+            yield
 
     def _take(self, operation: str, part: int | None) -> str | None:
         """Record a request, and return the kind of its fault, or None."""
@@ -159,7 +166,8 @@ class FaultyS3:
         operation = next(operations, _BY_METHOD.get(request.command, request.command))
         part = int(query["partNumber"][0]) if operation == "UploadPart" else None
         fault = self._take(operation, part)
-        length = int(request.headers.get("Content-Length") or 0)
+        with self._gate:
+            length = int(request.headers.get("Content-Length") or 0)
         if fault == "hang":
             self._healed.wait()
             request.close_connection = True

@@ -1,0 +1,215 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The events of a history. One that returns a function lasts through the next event, and that function ends it."""
+
+import math
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from lab import backup
+from lab.disasters import rotate_root_key, store_escrow
+from lab.playbook import take_snapshot
+from lab.processes import LabError, wait_for
+from lab.proof import run_proof
+from lab.writer import MOUNT
+
+from . import trials
+from .estate import pass_second
+from .ledger import Trial
+
+STORE_DELAY = 11
+
+
+def restart(estate):
+    estate.cluster.stop()
+    estate.start(estate.cluster)
+
+
+def rekey(estate):
+    estate.keys = tuple(backup.rekey(estate.admin, estate.keys, estate.product == "openbao")[:2])
+
+
+def rotate_root(estate):
+    if estate.product == "vault" and not estate.seal:
+        # There, only a rekey replaces the root key.
+        rekey(estate)
+    else:
+        rotate_root_key(estate.cluster, estate.keys)
+
+
+def rotate_seal(estate):
+    estate.kms.client().write(f"transit/keys/{estate.name}/rotate")
+    # The server encrypts its root key again when it starts.
+    restart(estate)
+
+
+def retire_seal(estate):
+    rotate_seal(estate)
+    kms, path = estate.kms.client(), f"transit/keys/{estate.name}"
+    kms.write(f"{path}/config", min_decryption_version=kms.read(path)["data"]["latest_version"])
+    estate.ledger.retired_at = time.time()
+
+
+def upgrade(estate):
+    estate.is_upgraded = True
+    estate.install(estate.cluster, estate.seal, is_upgraded=True)
+    restart(estate)
+
+
+def delete_mount(estate):
+    path = f"app-{next(estate.numbers)}"
+    estate.admin.sys.enable_secrets_engine("kv", path)
+    _write_many(estate.admin, path)
+    estate.seconds.append(estate.mark("mounted"))
+    estate.admin.sys.disable_secrets_engine(path)
+
+
+def back_up(estate):
+    estate.run_backup(estate.agent)
+
+
+def escrow(estate):
+    store_escrow(estate.lab, estate.cluster, estate.keys, estate.store, estate.make_directory("escrow"))
+    estate.ledger.escrow_keys = estate.keys
+
+
+def prove(estate):
+    if estate.wait_archived(estate.agent):
+        with suppress(LabError):
+            estate.agent.run("raft-log", "--prove")
+    with suppress(CustodesError):
+        directory, login = estate.make_directory("proof"), {"token": estate.token}
+        _record, checks = run_proof(
+            estate.lab, estate.cluster, estate.store, directory, login=login, key_shares=estate.keys
+        )
+        if checks.get("escrow", {}).get("result") == "proven":
+            trials.require_survival(estate, "seal_key_lost", "the assessment agrees with the proof")
+
+
+def slow_store(estate):
+    """The store delays a backup, and the cluster accepts writes meanwhile."""
+    estate.proxy.seen.clear()
+    with ThreadPoolExecutor() as pool, estate.proxy.holding():
+        job = pool.submit(back_up, estate)
+        wait_for("the backup lists the store", lambda: job.done() or "ListObjectsV2" in estate.proxy.seen)
+        time.sleep(STORE_DELAY)
+        estate.seconds.append(estate.mark("delayed"))
+        estate.mark("mistake")
+    job.result()
+
+
+def absent_store(estate):
+    """Only the agents lose the store. The operator still reaches it."""
+    estate.proxy.fail("unavailable")
+    estate.absent_since = min(estate.absent_since, time.time())
+
+    def end():
+        estate.proxy.heal()
+        estate.absent_since = math.inf
+
+    return end
+
+
+def stop_agent(estate):
+    estate.agent.kill()
+    estate.is_agent_stopped = True
+
+    def end():
+        estate.is_agent_stopped = False
+        estate.start_agent()
+
+    return end
+
+
+def step_clock(estate):
+    """Simulated: the agent's wall clock is a day ahead."""
+    file = estate.agent.directory / "clock-ahead"
+    file.touch()
+    return file.unlink
+
+
+def damage_snapshot(estate):
+    _damage(estate, estate.list_snapshots()[-1])
+
+
+def damage_log(estate):
+    segments = [key for key in estate.list_objects() if "-entries-" in key]
+    _damage(estate, max(segments, key=os.path.basename))
+
+
+def _damage(estate, key):
+    content = bytearray(estate.s3.get_object(**estate.bucket, Key=key)["Body"].read())
+    middle = len(content) // 2
+    content[middle] = (content[middle] + 1) % 256
+    estate.s3.put_object(**estate.bucket, Key=key, Body=bytes(content))
+    estate.ledger.damaged.append(key.rpartition("/")[2])
+
+
+def foreign(estate):
+    """The cluster that has the seal key stores a snapshot under production's prefix."""
+    for file in take_snapshot(estate.kms, estate.make_directory("foreign")).parent.iterdir():
+        estate.s3.put_object(**estate.bucket, Key=f"prod/{file.name}", Body=file.read_bytes())
+
+
+def clone_snapshot(estate):
+    staging = estate.create_cluster("staging")
+    estate.restore(staging, take_snapshot(estate.cluster, estate.make_directory("clone")))
+    _use_clone(estate, staging, estate.create_agent(staging.nodes[0]))
+
+
+def clone_disk(estate):
+    staging = estate.create_cluster("staging")
+    agent = estate.create_agent(staging.nodes[0])
+    estate.copy_disk(staging, agent)
+    estate.start(staging)
+    _use_clone(estate, staging, agent)
+
+
+def _use_clone(estate, staging, agent):
+    """Staging uses production's store for a while, and production is idle."""
+    staging.client().write(f"{MOUNT}/markers/{next(estate.numbers):03}-STAGING", value="staging")
+    _write_many(staging.client(), MOUNT)
+    if estate.has_log:
+        agent.launch()
+        estate.wait_archived(agent, 20)
+    else:
+        estate.run_backup(agent)
+    agent.kill()
+    staging.destroy()
+    estate.seconds.append(pass_second())
+
+
+def restore_by_hand(estate):
+    """The agent keeps running. The abandoned branch has the higher Raft index, and a snapshot."""
+    snapshot, names = take_snapshot(estate.cluster, estate.make_directory("by-hand")), estate.read_markers()
+    _write_many(estate.admin, MOUNT, 40)
+    estate.mark("abandoned")
+    back_up(estate)
+    estate.wait_archived(estate.agent)
+    estate.abandoned = set(estate.list_snapshots())
+    estate.restore(estate.cluster, snapshot)
+    estate.ledger.fork(time.time(), names)
+    estate.mark("restored")
+    back_up(estate)
+    trials.note_stored_branch(estate)
+    estate.seconds.append(pass_second())
+
+
+def recover(estate):
+    """Lose the cluster, recover its latest state, and carry on."""
+    trials.lose_cluster(estate, [Trial()], carries_on=True)
+
+
+def rewind(estate):
+    """Recover to the second before the previous event, and carry on."""
+    marker = estate.ledger.list_markers()[-2:][0]
+    trials.lose_cluster(estate, [Trial(math.ceil(marker.acknowledged))], carries_on=True)
+
+
+def _write_many(client, mount, count=10):
+    for number in range(count):
+        client.write(f"{mount}/filler/{number % 10}", value="filler")
