@@ -4,6 +4,7 @@
 """The entries of the Raft log, and the storage operations in them.
 
 Sources of the format: ``Log`` of hashicorp/raft, ``physical/raft/types.proto``, and hashicorp/go-raftchunking.
+For checkpoints: Vault's ``isRaftLogVerifyCheckpoint``, and the verifier of hashicorp/raft-wal.
 """
 
 from __future__ import annotations
@@ -24,6 +25,8 @@ DELETE, PUT, RESTORE, GET, VERIFY_READ, VERIFY_LIST, BEGIN, COMMIT = (1 << shift
 _OPERATIONS = frozenset((DELETE, PUT, RESTORE, GET, VERIFY_READ, VERIFY_LIST, BEGIN, COMMIT))
 CHUNK_PREFIX = b"raftchunking/"
 """The server stores the parts of an unfinished command below this prefix."""
+_CHECKPOINT = b"\x10"
+_VERIFIER_MAGIC = (0xAFD1F9D60392A503).to_bytes(8, "little")
 
 
 class RaftLogError(CustodesError):
@@ -56,11 +59,18 @@ class Entry(NamedTuple):
     appended_at: float
 
     @property
+    def is_command(self) -> bool:
+        """True for a command or a part of one. A checkpoint of Vault's log verifier only has the same kind."""
+        # The last part of a large command can be the same byte, but it has another extension.
+        is_checkpoint = self.data == _CHECKPOINT and self.extensions[: len(_VERIFIER_MAGIC)] in (b"", _VERIFIER_MAGIC)
+        return self.kind == COMMAND and not is_checkpoint
+
+    @property
     def operations(self) -> list[Operation]:
         """The operations. A part of a large command has none: see `Commands`. Raises UnknownOperationError."""
         if self.kind > _LAST_KIND:
             raise UnknownOperationError(self.index, f"it has the unknown type {self.kind}")
-        if self.kind != COMMAND or self.extensions:
+        if not self.is_command or self.extensions:
             return []
         return _parse_command(self.index, self.data)
 
@@ -89,7 +99,7 @@ class Commands:
 
     def read(self, entry: Entry) -> list[Operation]:
         """Return the operations of the command that ends with this entry. Raises UnknownOperationError."""
-        if entry.kind != COMMAND or not entry.extensions:
+        if not entry.extensions or not entry.is_command:
             return entry.operations
         if entry.term != self._term:
             # A new leader does not finish the commands of its predecessor.

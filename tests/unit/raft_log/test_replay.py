@@ -170,3 +170,16 @@ def test_events_name_the_first_entry_of_a_change_and_omit_routine_deletions():
         (103, "policy admin deleted"),
         (104, "200 entries deleted in logical/kv/"),
     ]
+
+
+@pytest.mark.parametrize("extension", [b"", bytes.fromhex("03a59203d6f9d1af") + bytes(16)])
+def test_a_checkpoint_of_the_log_verifier_is_skipped_but_a_part_with_its_byte_is_not(run, extension):
+    server = Server()
+    data = encode((2, "large", b"value\x10"))
+    server.append(data[:-1], b"\x08\x07\x18\x02")
+    server.append(b"\x10", extension)
+    server.data["large"] = b"value\x10"
+    server.append(data[-1:], b"\x08\x07\x10\x01\x18\x02")
+    assert run(server).info.state_sha256 == server.sha256(103)
+    assert not server.entries[1].is_restore
+    assert find_events(server.entries) == []
