@@ -304,3 +304,13 @@ def test_locked_log_survives_deletion_and_overwriting(s3: SeaweedFS) -> None:
     for key in keys:
         client.delete_object(Bucket=bucket, Key=key)
     assert log.read(archive) == (log.entries(0, 8), "")
+
+
+def test_folder_and_its_originals_are_listed_after_a_name(s3: SeaweedFS, bucket: str) -> None:
+    store, folder = make_store(s3, bucket), "log/chain/"
+    for name in ("1-a/x", "2-a/x", "3-a/x"):
+        store.write_file(folder + name, b"x")
+    bounds = {"0": ["1-a/", "2-a/", "3-a/"], "2": ["2-a/", "3-a/"], "2-a/": ["3-a/"], "4": []}
+    assert {after: store.list_folder(folder, after) for after in bounds} == bounds
+    store.delete_file(f"{folder}2-a/x")
+    assert {after: store.open_originals(folder, after).list_folder(folder) for after in bounds} == bounds

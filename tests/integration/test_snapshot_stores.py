@@ -446,6 +446,34 @@ def test_fully_configured_bucket_has_no_warnings(moto: Moto) -> None:
     assert f"the bucket is in {moto.region}, but the region option is us-west-2" in region_warning
 
 
+VERSIONS, MARKERS = "NoncurrentVersionExpiration", "ExpiredObjectDeleteMarker"
+
+
+@pytest.mark.parametrize(
+    ("change", "missing"),
+    [
+        (None, [VERSIONS, MARKERS]),
+        ({}, []),
+        ({"Expiration": {"Days": 30}}, []),
+        ({"Expiration": {MARKERS: False}}, [MARKERS]),
+        ({"Status": "Disabled"}, [VERSIONS, MARKERS]),
+        ({"Filter": {"Prefix": "log/"}}, [VERSIONS, MARKERS]),
+        ({"Filter": {"And": {"Prefix": PREFIX, "Tags": [{"Key": "a", "Value": "b"}]}}}, [VERSIONS, MARKERS]),
+    ],
+)
+def test_warns_if_deleted_log_segments_stay(moto: Moto, change, missing) -> None:
+    bucket = moto.create_bucket(f"stores-{next(_numbers)}", versioned=True)
+    if change is not None:
+        actions = {VERSIONS: {"NoncurrentDays": 7}, "Expiration": {MARKERS: True}}
+        rule = {"Status": "Enabled", "Filter": {"Prefix": PREFIX}, **actions, **change}
+        moto.s3().put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [rule]})
+    store = make_store(moto, bucket)
+    assert "lifecycle" not in str(store.warnings())
+    store.write_file("log/notes/a", b"a")
+    warnings = str(store.warnings())
+    assert [name for name in (VERSIONS, MARKERS) if name in warnings] == missing
+
+
 def test_only_warns_if_bucket_checks_are_denied(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     store = make_store(moto, bucket, endpoint_url=faulty.endpoint, retries=0)
     faulty.fail("denied")

@@ -295,3 +295,21 @@ def test_log_is_archived_continued_and_pruned(options: dict[str, Any]) -> None:
     assert log.read(archive, 21) == (log.entries(21, 22), "")
     assert (store.list_snapshots(), store.list_files().folders) == ([], ["log/"])
     assert not any(getattr(store, name, None) for name in ("_written", "_requested", "_checksums"))
+
+
+def test_folder_is_listed_after_a_name_and_keeps_its_content(options: dict[str, Any]) -> None:
+    store = open_store({**options, **RECIPIENTS})
+    for name in ("1-a/x", "2-a/x", "3-a/x", "4"):
+        store.write_file(f"log/chain/{name}", b"x")
+    for folder in ("3-a/", "4/", "missing/below/"):
+        store.delete_empty_folder(f"log/chain/{folder}")
+    assert sorted(store.list_folder("log/chain/", "2")) == ["2-a/", "3-a/", "4"]
+    assert sorted(store.list_folder("log/chain/", "2-a/")) == ["3-a/", "4"]
+    assert store.list_folder("log/chain/", "4") == []
+
+
+def test_empty_directory_is_deleted(tmp_path: Path) -> None:
+    (tmp_path / "log/chain").mkdir(parents=True)
+    store = open_store({"type": "filesystem", "path": str(tmp_path)})
+    store.delete_empty_folder("log/chain/")
+    assert store.list_folder("log/") == []

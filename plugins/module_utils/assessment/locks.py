@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, cast
@@ -42,15 +43,30 @@ def observe_lock(backups: Backups, store: Store, options: Mapping[str, Any]) -> 
 def _read_retention(objects: SdkStore, key: str) -> Lock:
     found = objects.describe(key)
     modes = {theirs.lower(): ours for ours, theirs in LOCK_MODES.items()}
-    return Lock(
+    lock = Lock(
         mode=modes.get(str(found.lock_mode).lower(), ""),
         until=found.locked_until.timestamp() if found.locked_until else 0,
         # These services can also keep a deleted object through soft delete.
         is_versioned=True,
         is_available=objects.accepts_lock(),
         is_protected=objects.is_protected(),
-        versions=Unknown("A newer version may hide it, and a recovery reads earlier versions only on S3."),
     )
+    if lock.mode == "COMPLIANCE" and lock.until > time.time():
+        return lock._replace(versions=_try_original(objects, key))
+    return lock._replace(versions=Unknown("The length of that policy was not checked, nor who can remove it."))
+
+
+def _try_original(objects: SdkStore, key: str) -> Unknown | None:
+    """Find the first version as a recovery does, and read its start."""
+    try:
+        version = objects.list_originals(key, "").get(key)
+        if version is None:
+            return Unknown("The service lists no version of it.")
+        with objects.explain("read a version by its ID"), objects.download_version(key, version) as chunks:
+            next(chunks, b"")
+    except FileError as error:
+        return Unknown(str(error))
+    return None
 
 
 def observe_bucket(backups: Backups, bucket: Bucket, key: str, key_id: str) -> Backups:

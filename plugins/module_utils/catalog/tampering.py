@@ -61,9 +61,11 @@ def _open_earlier(stores: Sequence[Store], since: datetime, start: str) -> tuple
             with isolate_store(store):
                 earlier += store.open_earlier(since, start)
         except RefusedError:
+            is_s3 = store.label.startswith("s3://")
+            access = "s3:ListBucketVersions and s3:GetObjectVersion" if is_s3 else "the permissions to list and read"
             refusals.append(
                 f"{store.label} refuses to list earlier versions. If snapshots were deleted or overwritten there, use "
-                "credentials with s3:ListBucketVersions and s3:GetObjectVersion."
+                f"credentials with {access}."
             )
         except FileError:
             # Not every service has versions.

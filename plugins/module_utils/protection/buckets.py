@@ -168,6 +168,7 @@ def format_iam_policy(store: Mapping[str, Any], *, only_reads: bool = False) -> 
         "BucketObjectLockConfiguration",
         "EncryptionConfiguration",
         "BucketPublicAccessBlock",
+        "LifecycleConfiguration",
     )
     objects = ["GetObject", "GetObjectVersion", "PutObject", "AbortMultipartUpload", "DeleteObject"]
     # With these, a lock can be added later without a new policy.

@@ -15,11 +15,19 @@ from functools import cached_property
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..base.errors import StoreError
+from ..base.errors import RefusedError, StoreError
 from ..net.proxies import ignore_system_proxies
 from ..net.tls import find_system_trust_store, prepare_ca_file
+from ..snapshot.names import UNKNOWN_TIME
 from .base import make_import_error
 from .sdk import Properties, SdkStore, configure_session
+from .versions import FOLDER, Version
+
+
+def _is_directory(blob: Any) -> bool:
+    """Return whether a blob is the placeholder of a directory, as in an account with a hierarchical namespace."""
+    metadata = {name.lower(): value for name, value in (blob.metadata or {}).items()}
+    return not blob.size and metadata.get("hdi_isfolder") == "true"
 
 
 class _Upload:
@@ -126,9 +134,48 @@ class AzureStore(SdkStore):
         # The SDK requests all parts with the ETag of the first one.
         yield self._container.download_blob(key, decompress=False).chunks()
 
-    def list_items(self, prefix: str, recursive: bool) -> Iterator[tuple[str, int]]:
-        blobs = self._container.list_blobs(prefix) if recursive else self._container.walk_blobs(prefix or None)
-        return ((blob.name, 0 if blob.name.endswith("/") else int(blob.size)) for blob in blobs)
+    @contextmanager
+    def download_version(self, key: str, version: Version) -> Iterator[Iterator[bytes]]:
+        yield self._container.download_blob(key, version_id=version.id or None, decompress=False).chunks()
+
+    def list_items(self, prefix: str, recursive: bool, after: str) -> Iterator[tuple[str, int]]:  # noqa: ARG002
+        return ((key, version.size) for key, version in self._iter_blobs(prefix, recursive))
+
+    def iter_versions(self, prefix: str, recursive: bool, after: str) -> Iterator[tuple[str, Version]]:  # noqa: ARG002
+        return self._iter_blobs(prefix, recursive, "versions")
+
+    def _iter_blobs(self, prefix: str, recursive: bool, *include: str) -> Iterator[tuple[str, Version]]:
+        list_blobs = self._container.list_blobs if recursive else self._container.walk_blobs
+        for blob in list_blobs(prefix or None, include=["metadata", *include]):
+            if blob.name.endswith("/") or _is_directory(blob):
+                yield blob.name.removesuffix("/") + "/", FOLDER
+                continue
+            # Without versioning, a blob has no version ID.
+            is_current = bool(blob.is_current_version) or not blob.version_id
+            stored_at = blob.last_modified or UNKNOWN_TIME
+            yield blob.name, Version(blob.version_id or "", int(blob.size), stored_at, is_current)
+
+    @cached_property
+    def _may_have_directories(self) -> bool:
+        try:
+            with self.explain("read the type of the account"):
+                return self._container.get_account_information().get("is_hns_enabled") is not False
+        except RefusedError:
+            return True
+
+    def delete_empty_folder(self, folder: str) -> None:
+        """See `Store`. An account with a hierarchical namespace keeps its empty directories."""
+        if not self._may_have_directories:
+            return
+        try:
+            with self.explain(f"delete {folder}"):
+                blob = self._container.get_blob_client(self.prefix + folder.removesuffix("/"))
+                if _is_directory(blob.get_blob_properties()):
+                    blob.delete_blob()
+        except StoreError as error:
+            # The service refuses a directory with content: 409 DirectoryIsNotEmpty.
+            if getattr(error, "status", None) not in (404, 409):
+                raise
 
     def describe(self, key: str) -> Properties:
         blob = self._container.get_blob_client(key).get_blob_properties()
@@ -143,6 +190,10 @@ class AzureStore(SdkStore):
         # With version-level immutability, the policy is only a default, which a client can remove unless it is locked.
         has_policy = properties.has_immutability_policy and not properties.immutable_storage_with_versioning_enabled
         return bool(has_policy or properties.has_legal_hold)
+
+    def find_missing_rules(self, prefix: str) -> list[str]:  # noqa: ARG002
+        """Return nothing, because only Azure's management API has the rules."""
+        return []
 
     def accepts_lock(self) -> bool:
         return bool(self._container.get_container_properties().immutable_storage_with_versioning_enabled)

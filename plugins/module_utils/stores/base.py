@@ -119,7 +119,7 @@ class Store(Protocol):
         """Return a context manager that streams the bytes of a snapshot."""
 
     def open_earlier(self, since: datetime, start: str) -> list[Store]:
-        """Return read-only stores with the snapshots that were deleted or overwritten. Only S3 has any.
+        """Return read-only stores with the snapshots that were deleted or overwritten. A directory has none.
 
         Args:
             since: leave out the snapshots that were stored before this time.
@@ -147,8 +147,11 @@ class Store(Protocol):
     def read_file(self, name: str, limit: int) -> bytes:
         """Return a small file, without age. Stop reading after more than `limit` bytes."""
 
-    def list_folder(self, folder: str) -> list[str]:
-        """Return the names in a folder, relative to it. The name of each folder ends with a slash."""
+    def list_folder(self, folder: str, after: str = "") -> list[str]:
+        """Return the names in a folder that sort after `after`. Both are relative to it. Folders end with a slash."""
+
+    def delete_empty_folder(self, folder: str) -> None:
+        """Delete a folder if it exists and is empty. In most buckets, a folder disappears with its last object."""
 
     def delete_file(self, name: str) -> None:
         """Delete a small file if it exists."""

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import errno
 import fnmatch
 import os
 import re
@@ -188,16 +189,24 @@ class FilesystemStore:
         with self.reader(name) as chunks:
             return b"".join(islice(chunks, limit // _CHUNK + 1))
 
-    def list_folder(self, folder: str) -> list[str]:
+    def list_folder(self, folder: str, after: str = "") -> list[str]:
         try:
             with os.scandir(self._directory / folder) as scan:
                 entries = islice(scan, MAX_ENTRIES)
-                return [f"{one.name}/" if one.is_dir(follow_symlinks=False) else one.name for one in entries]
+                names = [f"{one.name}/" if one.is_dir(follow_symlinks=False) else one.name for one in entries]
+                return [name for name in names if name > after]
         except (FileNotFoundError, NotADirectoryError):
             self._check_parent()
             return []
         except OSError as error:
             raise self._unreadable(error) from error
+
+    def delete_empty_folder(self, folder: str) -> None:
+        try:
+            remove_empty_directory(self._directory / folder)
+        except OSError as error:
+            if error.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ENOTEMPTY, errno.EEXIST):
+                raise StoreError(f"Cannot delete {folder} in {self._directory}: {explain(error)}.") from error
 
     def delete_file(self, name: str) -> None:
         try:

@@ -15,13 +15,24 @@ from urllib.parse import quote
 from ..base.errors import StoreError
 from ..base.untrusted import load_json
 from ..net.proxies import ignore_system_proxies
+from ..snapshot.names import UNKNOWN_TIME
 from .base import make_import_error
 from .objects import get_content_type
 from .sdk import Properties, SdkStore, configure_session
+from .versions import FOLDER, Version
 
 ENDPOINT = "https://storage.googleapis.com"
 SCOPES = ["https://www.googleapis.com/auth/devstorage.full_control"]
 """Setting the retention of an object needs this scope."""
+
+
+def _expires_versions(rule: Mapping[str, Any], prefix: str) -> bool:
+    """Return whether a lifecycle rule eventually deletes every noncurrent object with a prefix."""
+    conditions = dict(rule["condition"])
+    has_prefix = prefix.startswith(tuple(conditions.pop("matchesPrefix", [""])))
+    is_for_noncurrent = not conditions.pop("isLive", False)
+    needs_only_time = conditions.keys() <= {"age", "daysSinceNoncurrentTime"}
+    return rule["action"]["type"] == "Delete" and has_prefix and is_for_noncurrent and needs_only_time
 
 
 class _Upload:
@@ -166,19 +177,35 @@ class GcsStore(SdkStore):
     @contextmanager
     def download(self, key: str) -> Iterator[Iterator[bytes]]:
         loaded = self._load(key)
-        # The loaded blob would send the token to the address in its mediaLink. The generation selects one version.
-        blob = self._bucket.blob(key, generation=loaded.generation)
+        yield self._read_parts(key, loaded.generation, loaded.size)
 
-        def read(start: int) -> Any:
-            end = min(start + self.part_size, loaded.size) - 1
-            return blob.download_as_bytes(start=start, end=end, raw_download=True, checksum=None, **self._get_limits())
+    @contextmanager
+    def download_version(self, key: str, version: Version) -> Iterator[Iterator[bytes]]:
+        yield self._read_parts(key, int(version.id), version.size)
 
-        yield map(read, range(0, loaded.size, self.part_size))
+    def _read_parts(self, key: str, generation: int, size: int) -> Iterator[bytes]:
+        for start in range(0, size, self.part_size):
+            # A loaded blob would send the token to the address in its mediaLink. The generation selects one version,
+            # and the SDK replaces it with a header of each response.
+            blob = self._bucket.blob(key, generation=generation)
+            end = min(start + self.part_size, size) - 1
+            yield blob.download_as_bytes(start=start, end=end, raw_download=True, checksum=None, **self._get_limits())
 
-    def list_items(self, prefix: str, recursive: bool) -> Iterator[tuple[str, int]]:
-        blobs = self._bucket.list_blobs(prefix=prefix, delimiter=None if recursive else "/", **self._get_limits())
+    def list_items(self, prefix: str, recursive: bool, after: str) -> Iterator[tuple[str, int]]:
+        blobs = self._list_blobs(prefix, recursive, after)
         yield from ((blob.name, int(blob.size)) for blob in blobs)
         yield from ((folder, 0) for folder in blobs.prefixes)
+
+    def iter_versions(self, prefix: str, recursive: bool, after: str) -> Iterator[tuple[str, Version]]:
+        blobs = self._list_blobs(prefix, recursive, after, versions=True)
+        for blob in blobs:
+            stored_at = blob.time_created or UNKNOWN_TIME
+            yield blob.name, Version(str(blob.generation), int(blob.size), stored_at, not blob.time_deleted)
+        yield from ((folder, FOLDER) for folder in blobs.prefixes)
+
+    def _list_blobs(self, prefix: str, recursive: bool, after: str, **arguments: Any) -> Any:
+        arguments.update(prefix=prefix, delimiter=None if recursive else "/", start_offset=after or None)
+        return self._bucket.list_blobs(**arguments, **self._get_limits())
 
     def describe(self, key: str) -> Properties:
         blob = self._load(key)
@@ -202,6 +229,11 @@ class GcsStore(SdkStore):
             with suppress(Exception):
                 return not self._bucket.test_iam_permissions(["storage.buckets.update"], **self._get_limits())
         return bool(self._bucket.retention_period and self._bucket.retention_policy_locked)
+
+    def find_missing_rules(self, prefix: str) -> list[str]:
+        self._bucket.reload(**self._get_limits())
+        has_rule = any(_expires_versions(rule, prefix) for rule in self._bucket.lifecycle_rules)
+        return ["Delete after daysSinceNoncurrentTime"] if self._bucket.versioning_enabled and not has_rule else []
 
     def accepts_lock(self) -> bool:
         self._bucket.reload(**self._get_limits())

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import os
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from datetime import datetime
 from types import SimpleNamespace
@@ -40,6 +40,13 @@ def get_content_type(key: str) -> str:
     return "application/json" if key.endswith(MANIFEST_SUFFIX) else "application/octet-stream"
 
 
+def group_date_folders(names: Iterable[str]) -> Iterator[str]:
+    """Yield the common start of the date folders with each first digit, so that years of them need few listings."""
+    dated = [name for name in names if name.endswith("/") and is_date_folder(name[:-1])]
+    for digit in sorted({name[0] for name in dated}):
+        yield os.path.commonprefix([name for name in dated if name[0] == digit])  # noqa: RUF071 - not paths
+
+
 class ObjectStore(ABC):
     """A prefix in a bucket or a container. A subclass adds the other methods of `Store`.
 
@@ -65,10 +72,11 @@ class ObjectStore(ABC):
         """Stream the content of an object."""
 
     @abstractmethod
-    def list_sizes(self, prefix: str, action: str, *, recursive: bool = False) -> dict[str, int]:
+    def list_sizes(self, prefix: str, action: str, *, recursive: bool = False, after: str = "") -> dict[str, int]:
         """Return the size in bytes for each key with the prefix. Raise StoreError for a listing without an end.
 
-        Unless `recursive` is set, a folder is one key with a slash at its end.
+        Unless `recursive` is set, a folder is one key with a slash at its end. The service may skip the keys up to
+        the key `after`.
         """
 
     @abstractmethod
@@ -114,10 +122,7 @@ class ObjectStore(ABC):
 
     def list_files(self) -> Listing:
         listing, sizes = Listing(), self._list_top()
-        dated = [name for name in sizes if name.endswith("/") and is_date_folder(name[:-1])]
-        # The date folders with the same first digit share one listing, so years of daily folders need few requests.
-        for digit in sorted({name[0] for name in dated}):
-            start = os.path.commonprefix([name for name in dated if name[0] == digit])  # noqa: RUF071 - not paths
+        for start in group_date_folders(sizes):
             try:
                 found = self.list_sizes(self.prefix + start, f"list the date folders {start}*", recursive=True)
             except StoreError as error:
@@ -165,9 +170,14 @@ class ObjectStore(ABC):
         with self.explain(f"write {name}"), self.upload(self.prefix + name, is_manifest=True) as writer:
             writer.write(data)
 
-    def list_folder(self, folder: str) -> list[str]:
+    def list_folder(self, folder: str, after: str = "") -> list[str]:
         prefix = self.prefix + folder
-        return [key[len(prefix) :] for key in self.list_sizes(prefix, f"list {folder}")]
+        keys = self.list_sizes(prefix, f"list {folder}", after=prefix + after if after else "")
+        # This also omits a placeholder with the key of the folder itself.
+        return [key[len(prefix) :] for key in keys if key > prefix + after]
+
+    def delete_empty_folder(self, folder: str) -> None:  # noqa: B027 - most services need nothing
+        """Do nothing, because a folder disappears with its last object."""
 
     def read_file(self, name: str, limit: int) -> bytes:
         def read() -> bytes:

@@ -20,11 +20,12 @@ from ..net.deadline import SlowResponseError
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import LOG_FOLDER, SUFFIX, cluster_in_name
 from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_object, is_valid_name, limit_size
-from .objects import ObjectStore, get_content_type
+from .objects import get_content_type
 from .s3_client import Bucket, quote_safely
 from .s3_encryption import DEFAULT, find_substitute, get_attributes, is_chosen, is_refusal, open_for_tests
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
-from .s3_versions import EarlierVersions, list_layers, list_originals
+from .s3_versions import find_missing_rules, list_layers, list_originals
+from .versions import EarlierVersions, Layer, Version, VersionedStore
 
 Response = Mapping[str, Any]
 
@@ -41,7 +42,7 @@ def _utc_now() -> datetime:
     return datetime.now(timezone.utc)
 
 
-class S3Store(ObjectStore):
+class S3Store(VersionedStore):
     """A bucket, or a prefix in a bucket."""
 
     def __init__(self, options: Mapping[str, Any], client: Any = None, now: Callable[[], datetime] = _utc_now) -> None:
@@ -110,11 +111,12 @@ class S3Store(ObjectStore):
         body = self._bucket.send("get_object", f"read {name}", Key=key)["Body"]
         return stream()
 
-    def list_sizes(self, prefix: str, action: str, *, recursive: bool = False) -> dict[str, int]:
+    def list_sizes(self, prefix: str, action: str, *, recursive: bool = False, after: str = "") -> dict[str, int]:
         sizes = {}
         is_folder = prefix == self.prefix or prefix.startswith(f"{self.prefix}{LOG_FOLDER}/")
         delimiter = {"Delimiter": "/"} if is_folder and not recursive else {}
-        for page in self._bucket.list_pages("list_objects_v2", action, Prefix=prefix, **delimiter):
+        position = {"StartAfter": after} if after else {}
+        for page in self._bucket.list_pages("list_objects_v2", action, Prefix=prefix, **delimiter, **position):
             self.clock_offset = seconds_until(page.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("date"))
             for entry in page.get("Contents", ()):
                 if not (key := entry["Key"]).startswith((self.prefix, prefix)):
@@ -127,11 +129,16 @@ class S3Store(ObjectStore):
 
     def open_earlier(self, since: datetime, start: str) -> list[Any]:
         layers = list_layers(self._bucket, self.prefix, since, start)
-        return [EarlierVersions(self.options, self._bucket, layer) for layer in layers]
+        return [EarlierVersions(self, layer) for layer in layers]
 
-    def open_originals(self, folder: str) -> EarlierVersions:
-        """Return a store with the first versions of the objects in a folder, including the deleted ones."""
-        return EarlierVersions(self.options, self._bucket, list_originals(self._bucket, self.prefix + folder))
+    def list_originals(self, prefix: str, after: str) -> Layer:
+        return list_originals(self._bucket, prefix, after)
+
+    @contextmanager
+    def download_version(self, key: str, version: Version) -> Iterator[Iterator[bytes]]:
+        action = f"read an earlier version of {self._name(key)}"
+        with closing(self._bucket.send("get_object", action, Key=key, VersionId=version.id)["Body"]) as body:
+            yield self._bucket.chunks(body, key, action, _CHUNK, VersionId=version.id)
 
     def remove(self, key: str) -> None:
         self._bucket.send("delete_object", f"delete {self._name(key)}", Key=key)
@@ -245,6 +252,7 @@ class S3Store(ObjectStore):
     def warnings(self) -> list[str]:
         """See `Store`. Also return a warning for each setting that the credentials cannot read."""
         warnings = []
+        has_versions = False
         for operation, (setting, missing_code, check) in _CHECKS.items():
             response: Response
             try:
@@ -258,7 +266,15 @@ class S3Store(ObjectStore):
                     continue
                 response = {}
             warnings += [f"{self.label}: {warning}" for warning in check(response, self.options)]
+            if operation == "get_bucket_versioning":
+                # With suspended versioning, a deletion still leaves a marker.
+                has_versions = response.get("Status") in ("Enabled", "Suspended")
+        if has_versions:
+            warnings += self.check_log_lifecycle()
         return warnings
+
+    def find_missing_rules(self, prefix: str) -> list[str]:
+        return find_missing_rules(self._bucket, prefix)
 
     def _read_lock(self, name: str, head: Mapping[str, Any]) -> Mapping[str, Any]:
         if head.get("ObjectLockMode"):

@@ -410,6 +410,8 @@ class Bucket:
         seconds = max(MAX_LISTING_SECONDS, 10 * (self.options.get("timeout") or 0))
         deadline = time.monotonic() + seconds
         for _page_number in range(MAX_PAGES):
+            if operation == "list_objects" and "StartAfter" in arguments:
+                arguments["Marker"] = arguments.pop("StartAfter")
             try:
                 page = self.send(operation, action, **{**arguments, **position})
             except S3Error as error:

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime, timedelta, timezone
 from itertools import islice
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple, Optional, TypeVar
 
 from ..base.errors import CustodesError, InvalidResponseError, RefusedError, StoreError
 from ..base.redaction import Redactor
@@ -20,12 +20,14 @@ from ..net.deadline import finish_in_time
 from ..net.tls import adapt_session, find_system_trust_store, prepare_ca_file
 from .base import StoredSnapshot, describe_object, get_proxy_advice, get_retry_delay
 from .filesystem import MAX_ENTRIES
-from .objects import LOCK_PREFIX, ObjectStore
+from .objects import LOCK_PREFIX, group_date_folders
 from .options import RETRIES
+from .versions import LIST_ACTION, EarlierVersions, Layer, Version, VersionedStore, select_layers
 
 LOCK_MODES = {"GOVERNANCE": "Unlocked", "COMPLIANCE": "Locked"}
 """The names of both services for the values of object_lock_mode."""
 LISTING_SECONDS = 120.0
+_Item = TypeVar("_Item")
 
 
 class Properties(NamedTuple):
@@ -37,7 +39,7 @@ class Properties(NamedTuple):
     locked_until: Optional[datetime]
 
 
-class SdkStore(ObjectStore):
+class SdkStore(VersionedStore):
     """An object store whose abstract methods raise the exceptions of their SDK."""
 
     key_option = ""
@@ -48,8 +50,12 @@ class SdkStore(ObjectStore):
         self.retries, self.part_size = options.get("retries", RETRIES), options.get("part_size_mib", 8) * 2**20
 
     @abstractmethod
-    def list_items(self, prefix: str, recursive: bool) -> Iterator[tuple[str, int]]:
+    def list_items(self, prefix: str, recursive: bool, after: str) -> Iterator[tuple[str, int]]:
         """Yield the key and the size of the objects with the prefix. See `list_sizes`."""
+
+    @abstractmethod
+    def iter_versions(self, prefix: str, recursive: bool, after: str) -> Iterator[tuple[str, Version]]:
+        """Yield each version with its key, in any order, and `FOLDER` for each folder. See `list_sizes`."""
 
     @abstractmethod
     def describe(self, key: str) -> Properties:
@@ -108,18 +114,41 @@ class SdkStore(ObjectStore):
     def is_missing(self, error: StoreError) -> bool:
         return getattr(error, "status", None) == 404
 
-    def list_sizes(self, prefix: str, action: str, *, recursive: bool = False) -> dict[str, int]:
+    def list_sizes(self, prefix: str, action: str, *, recursive: bool = False, after: str = "") -> dict[str, int]:
+        return dict(self._collect(self.list_items(prefix, recursive, after), prefix, action))
+
+    def list_originals(self, prefix: str, after: str) -> Layer:
+        return {key: versions[-1] for key, versions in self._list_versions(prefix, after).items()}
+
+    def open_earlier(self, since: datetime, start: str) -> list[Any]:
+        after = self.prefix + start if start else ""
+        # A recursive listing would include the archived log, which can have millions of versions.
+        versions = self._list_versions(self.prefix, after)
+        for folders in group_date_folders([self._name(key) for key in versions if key > after]):
+            versions.update(self._list_versions(self.prefix + folders, after, recursive=True))
+        wanted = {key: found for key, found in versions.items() if key > after}
+        return [EarlierVersions(self, layer) for layer in select_layers(wanted, self.prefix, since)]
+
+    def _list_versions(self, prefix: str, after: str, *, recursive: bool = False) -> dict[str, list[Version]]:
+        """Return the versions of each key, newest first."""
+        versions: dict[str, list[Version]] = {}
+        for key, version in self._collect(self.iter_versions(prefix, recursive, after), prefix, LIST_ACTION):
+            versions.setdefault(key, []).append(version)
+        for found in versions.values():
+            # Azure's times have whole seconds, but its IDs are exact times.
+            found.sort(key=lambda one: (one.is_current, one.stored_at, one.id), reverse=True)
+        return versions
+
+    def _collect(self, listing: Iterator[tuple[str, _Item]], prefix: str, action: str) -> list[tuple[str, _Item]]:
         with self.explain(action):
             # A service can send pages without end.
-            items = finish_in_time(
-                lambda: list(islice(self.list_items(prefix, recursive), MAX_ENTRIES + 1)), LISTING_SECONDS
-            )
-            if len(items) > MAX_ENTRIES or not all(key.startswith(prefix) for key, _size in items):
+            items = finish_in_time(lambda: list(islice(listing, MAX_ENTRIES + 1)), LISTING_SECONDS)
+            if len(items) > MAX_ENTRIES or not all(key.startswith(prefix) for key, _item in items):
                 raise InvalidResponseError(
                     f"Cannot {action} in {self.label}: the listing has more than {MAX_ENTRIES} objects, or objects "
                     "from another prefix. Request a snapshot by name."
                 )
-            return dict(items)
+            return items
 
     def look_up(self, name: str) -> StoredSnapshot:
         with self.explain(f"read {name}"):
@@ -156,6 +185,9 @@ class SdkStore(ObjectStore):
         return []
 
     def warnings(self) -> list[str]:
+        return self._check_retention() + self.check_log_lifecycle()
+
+    def _check_retention(self) -> list[str]:
         try:
             with self.explain("read the settings"):
                 # The permission to set an unlocked retention usually includes its removal.

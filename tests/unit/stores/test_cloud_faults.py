@@ -51,9 +51,9 @@ class Handler(BaseHTTPRequestHandler):
         for name, value in {"Content-Type": kind, "Content-Length": len(text), **headers}.items():
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(text.encode())
+        self.wfile.write(text.encode("latin-1"))
 
-    do_GET = do_PUT = do_POST = do_DELETE = do  # noqa: N815
+    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = do  # noqa: N815
 
     def log_message(self, *_arguments):
         pass
