@@ -32,6 +32,8 @@ def vault_result(record: RecoveryRecord, file: str, attempts: int) -> Result:
     if (test := snapshot.get("restore_test")) and test["result"] == "passed":
         measured["restore_test_seconds"] = test["seconds"]
     taken_at = snapshot["taken_at"] or "unknown age"
+    if replay := snapshot.get("replay"):
+        taken_at += f" with the log until {replay['recovered_to']}"
     return {
         "measured": record["rto_seconds"],
         "measurements": measured,

@@ -163,7 +163,7 @@ argument_specs:
         default: 900
       vault_recovery_rpo:
         description: >-
-          Objective for the snapshot's age at the start of the recovery, in seconds. The default is C(vault_rpo), or else 26 hours. A miss
+          Objective for the data's age at the start of the recovery, in seconds. The default is C(vault_rpo), or else 26 hours. A miss
           only shows in the record. Also accepts a duration, such as V(26h).
         type: raw
         default: 93600

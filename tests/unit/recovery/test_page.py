@@ -429,3 +429,20 @@ class TestUnwritablePage:
         assert [Path(name).suffix for name in result["record_files"]] == [".json", ".md", ".html"]
         assert "warnings" not in result
         assert "a\N{REPLACEMENT CHARACTER}b" in Path(result["record_files"][2]).read_text(encoding="utf-8")
+
+
+def replay_until(seconds, **fields):
+    return {**DATA["snapshot"], "replay": {"recovered_to": time_at(seconds)}, **fields}
+
+
+def test_the_age_after_a_replay_is_not_the_snapshots():
+    text = render_text(snapshot=replay_until(-100_000, log_notes=["A segment is missing."]))
+    assert "The replayed state was 1 d 3 h old" in text
+    assert [words for words in ("snapshot was", "Age of the snapshot", "from the snapshot") if words in text] == []
+
+
+@pytest.mark.parametrize(("recovered_to", "age"), [(-5, 5), (1, 1), (58, 4), (500, None)])
+def test_a_log_that_grew_after_the_first_start_is_no_fault_of_the_clocks(recovered_to, age):
+    steps = [make_step("Choose the snapshot", 60 * run, 2, run + 1) for run in range(3)]
+    record = make_record(snapshot=replay_until(recovered_to), steps=steps, runs=3, ended=600)
+    assert (record["rpo_seconds"], "clocks" in verdict(record, "rpo")) == (age, age is None)

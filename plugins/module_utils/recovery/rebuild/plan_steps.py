@@ -183,7 +183,10 @@ def _iter_plan(context: Context) -> Iterator[str]:
 def describe_restore(context: Context) -> str:
     """Return the plan's line about the snapshot."""
     chosen = context.state["chosen"]
-    return f"Restore {chosen.get('name') or chosen['path']}, taken {chosen.get('taken_at') or 'at an unknown time'}."
+    line = f"Restore {chosen.get('name') or chosen['path']}, taken {chosen.get('taken_at') or 'at an unknown time'}"
+    if replay := chosen.get("replay"):
+        line += f", with the log until {replay['recovered_to']}"
+    return f"{line}."
 
 
 def iter_purposes(context: Context) -> Iterator[str]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import platform
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any
 
 from ...base.renamed import STEP_DETAILS, with_earlier_keys
@@ -18,7 +18,7 @@ from ...snapshot.manifest import known_product
 from ...vault.products import VAULT, name_product
 from ..engine.facts import PostcheckResult
 from ..engine.journal import Journal
-from .record import RECORD_FORMAT, RECOVERED, RecoveryRecord, Step
+from .record import CHOICE_STEP, RECORD_FORMAT, RECOVERED, RecoveryRecord, Step
 
 
 @dataclass(frozen=True)
@@ -28,7 +28,7 @@ class RunResult:
     Attributes:
         status: RECOVERED or FAILED.
         objective: recovery time objective in seconds.
-        rpo_objective: maximum age of the snapshot in seconds, or None if there is no objective.
+        rpo_objective: maximum age of the data in seconds, or None if there is no objective.
         problem: the reason for the failure.
         failed_task: the name of the task that failed.
         versions: versions of Ansible and other programs, by name.
@@ -58,8 +58,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     failover = data.get("failover") or {}
     # The old site of a failover can accept writes until the fence.
     last_write = datetime.fromisoformat(failover.get("fenced_at") or data["started_at"])
-    rpo = (last_write - datetime.fromisoformat(moment)).total_seconds() if moment else None
-    rpo = None if rpo is not None and rpo < 0 else rpo
+    rpo = _measure_age(datetime.fromisoformat(moment), last_write, data["steps"]) if moment else None
     # A planned failover takes its snapshot after the last write.
     rpo = 0.0 if failover.get("stopping") else rpo
     rpo_objective = run_result.rpo_objective
@@ -127,6 +126,18 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["failover"]["missing_entries"] = failover.get("missing_entries")
         record["failover"]["set_aside"] = [f"{host}:{path}" for host, path in data.get("outdated_data", {}).items()]
     return record
+
+
+def _measure_age(moment: datetime, last_write: datetime, steps: list[Step]) -> float | None:
+    """Return the age of the restored data in seconds, or None if it was dated in the future when it was chosen."""
+    if moment <= last_write:
+        return (last_write - moment).total_seconds()
+    # The source has stored more data since the first run began, so its writes did not end then.
+    for step in steps:
+        ended_at = datetime.fromisoformat(step["started_at"]) + timedelta(seconds=step["seconds"])
+        if step["name"] == CHOICE_STEP and moment <= ended_at:
+            return (ended_at - moment).total_seconds()
+    return None
 
 
 def _describe_rejection(rejection: Mapping[str, Any]) -> dict[str, str]:

@@ -27,6 +27,8 @@ from .summary import (
     get_objective,
     is_lossless,
     list_other_safety_snapshots,
+    name_data,
+    name_rpo,
     step_detail,
     verdict,
 )
@@ -69,13 +71,14 @@ def html(record: RecoveryRecord, directory: str) -> str:
         timeline=svg_markup(_draw_timeline(record)) if record["steps"] else None,
         has_step_warnings=any(_find_step_problems(record)),
         total_seconds=_get_offset(record, record["finished_at"]),
-        age=_describe_snapshot_age(record),
+        age=_describe_age(record),
         verdict="failed" if failed else "aborted" if warnings else "passed",
         warnings=warnings,
     )
 
 
 def _build_objective_rows(record: RecoveryRecord) -> list[dict[str, Any]]:
+    data = name_data(record["snapshot"])
     rows = [
         (
             "Recovery time (RTO)",
@@ -83,8 +86,8 @@ def _build_objective_rows(record: RecoveryRecord) -> list[dict[str, Any]]:
             "rto",
         ),
         (
-            "Age of the snapshot (RPO)",
-            "from the snapshot to the start of the recovery (changes made in this period are lost)",
+            name_rpo(record),
+            f"from the {data} to the start of the recovery (changes made in this period are lost)",
             "rpo",
         ),
     ]
@@ -117,13 +120,14 @@ def _build_objective_rows(record: RecoveryRecord) -> list[dict[str, Any]]:
     return [*table, row]
 
 
-def _describe_snapshot_age(record: RecoveryRecord) -> str:
+def _describe_age(record: RecoveryRecord) -> str:
     if "failover" in record and (is_lossless(record) or record["failover"]["follows"]):
         return f"Lost writes: {describe_loss(record)}."
+    data = name_data(record["snapshot"])
     if record["rpo_seconds"] is not None:
-        return f"The snapshot was {duration(record['rpo_seconds'])} old."
+        return f"The {data} was {duration(record['rpo_seconds'])} old."
     rpo_verdict = verdict(record, "rpo")
-    return f"The age of the snapshot is {rpo_verdict if rpo_verdict.startswith('not known') else 'not known'}."
+    return f"The age of the {data} is {rpo_verdict if rpo_verdict.startswith('not known') else 'not known'}."
 
 
 def _collect_warnings(record: RecoveryRecord, manifest: Manifest) -> list[str]:
@@ -133,7 +137,8 @@ def _collect_warnings(record: RecoveryRecord, manifest: Manifest) -> list[str]:
     if record["rto_met"] is False:
         messages.append("The recovery time objective was missed.")
     if record["rpo_met"] is False:
-        messages.append("The snapshot was older than the RPO allows. Check the job that takes snapshots.")
+        source = "the archived log" if "replay" in record["snapshot"] else "the job that takes snapshots"
+        messages.append(f"The {name_data(record['snapshot'])} was older than the RPO allows. Check {source}.")
     if record["redundant"] is False:
         messages.append("The cluster does not tolerate the loss of a node yet.")
     if record["status"] == RECOVERED and not record["secrets"]:

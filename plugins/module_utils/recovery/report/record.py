@@ -18,6 +18,7 @@ from ..engine.facts import Backups, PostcheckResult
 RECORD_FORMAT = 1
 
 # Names of the steps that the reports look for.
+CHOICE_STEP = "Choose the snapshot"
 CANARY_STEP = "Read the canaries on every node"
 REDUNDANCY_STEP = "Tolerates the loss of a node"
 COMMAND_STEP = "Move the clients"

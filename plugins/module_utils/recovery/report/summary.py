@@ -5,6 +5,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 from ...base import textfile
 from ...base.renamed import STEP_DETAILS
 from ...base.text import escape_line, escape_markdown, markdown_row
@@ -35,6 +38,16 @@ def is_lossless(record: RecoveryRecord) -> bool:
     return bool(record.get("failover", {}).get("planned"))
 
 
+def name_data(snapshot: Mapping[str, Any]) -> str:
+    """Return the noun for a sentence about the data's age. After a replay, the data is newer than the snapshot."""
+    return "replayed state" if snapshot.get("replay") else "snapshot"
+
+
+def name_rpo(record: RecoveryRecord) -> str:
+    """Return the label of ``rpo_seconds``."""
+    return "Lost time (RPO)" if "replay" in record["snapshot"] else "Age of the snapshot (RPO)"
+
+
 def describe_loss(record: RecoveryRecord) -> str:
     """Return which acknowledged writes a failover has lost."""
     failover = record["failover"]
@@ -44,7 +57,7 @@ def describe_loss(record: RecoveryRecord) -> str:
     if is_lossless(record):
         return "none, because the change was planned"
     if not failover["follows"]:
-        return "those between the snapshot and the fence"
+        return f"those between the {name_data(record['snapshot'])} and the fence"
     if missing is None:
         return "unknown, because too few nodes of the old site have reported their Raft index"
     if missing:
@@ -161,7 +174,7 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
         if replay := snapshot.get("replay"):
             rows.append(("Recovered to", replay["recovered_to"]))
         rows += [("Archived log", note) for note in snapshot.get("log_notes", ())]
-        rows.append(("Lost time (RPO)" if replay else "Age of the snapshot (RPO)", _format_measurement(record, "rpo")))
+        rows.append((name_rpo(record), _format_measurement(record, "rpo")))
     # During most of a planned change, the old site serves the clients.
     time_name = "Duration of the change, mostly without an outage" if is_lossless(record) else "Recovery time (RTO)"
     rows.append((time_name, _format_measurement(record, "rto")))

@@ -37,6 +37,7 @@ from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes, read_ca
 from ..engine.pod_locks import check_pods
 from ..engine.run import Operation
+from ..report.record import CHOICE_STEP
 from .host_steps import refuse_without_restart
 from .identity import identify
 from .nodes import needs_restart, stopped_nodes
@@ -69,7 +70,7 @@ def choose(context: Context) -> None:
     context.journal.get(RestoreRun).origin_urls = _list_origin_urls(context, manifest.get("node") or "")
     context.journal.get(RestoreRun).lacks_login = _lacks_login(context)
     context.record(
-        "Choose the snapshot",
+        CHOICE_STEP,
         {"chosen": chosen, "dynamic_canaries": settings.dynamic_canaries, "product": _read_product(context)},
         snapshot=chosen["path"],
         raft_index=chosen.get("index", manifest.get("index", "unknown")),

@@ -24,7 +24,7 @@ from ...vault.dead_mounts import format_mounts, predict_dead
 from ...vault.key_shares import describe_invalid
 from ...vault.products import detect_product
 from ..report.diagnosis import audit_target, explain_key_shares
-from ..report.summary import RUNBOOK, duration
+from ..report.summary import RUNBOOK, duration, name_data
 
 CLOCK_WARNING, CLOCK_LIMIT = 60, 300
 """Clock offsets in seconds. Vault allows 60 s for JWT logins by default, and AWS allows 300 s for signed requests."""
@@ -94,8 +94,8 @@ def find_risks(snapshot: ChosenSnapshot, hosts: Hosts, clocks: Mapping[str, int]
         *_check_audit_devices(dependencies, has_audit_salt, hosts),
         *_check_plugins(passport, dependencies, hosts),
         *_check_seal_key(passport, hosts),
-        *_check_clocks(clocks, hosts, snapshot.get("store_clock_offset"), taken_at - now),
-        *_check_leases(passport, dependencies["lease_expiry"], taken_at, node_time),
+        *_check_clocks(clocks, hosts, snapshot.get("store_clock_offset"), taken_at - now, name_data(snapshot)),
+        *_check_leases(passport, dependencies["lease_expiry"], taken_at, node_time, name_data(snapshot)),
         *_check_static_roles(dependencies),
         *_check_access(passport, dependencies, node_time),
         *([Risk("key_shares", rekey)] if rekey else []),
@@ -220,7 +220,9 @@ def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Risk]:
         yield Risk("seal_key", f"Not checked on {', '.join(unchecked)}: the seal needs access to the key {key_id}.")
 
 
-def _check_clocks(nodes: Mapping[str, int], hosts: Hosts, store: int | None, snapshot: float) -> Iterator[Risk]:
+def _check_clocks(
+    nodes: Mapping[str, int], hosts: Hosts, store: int | None, snapshot: float, data: str
+) -> Iterator[Risk]:
     comparisons = [
         *((node, "the controller", offset) for node, offset in nodes.items()),
         *(("the KMS", host, result.get("kms", {}).get("clock_offset")) for host, result in hosts.items()),
@@ -241,10 +243,12 @@ def _check_clocks(nodes: Mapping[str, int], hosts: Hosts, store: int | None, sna
             "clock", f"The clocks of the nodes differ by {spread} s, so they may reject each other's certificates."
         )
     if snapshot > CLOCK_WARNING:
-        yield Risk("clock", f"The snapshot is dated {duration(snapshot)} in the future. Check the controller's clock.")
+        yield Risk("clock", f"The {data} is dated {duration(snapshot)} in the future. Check the controller's clock.")
 
 
-def _check_leases(passport: Passport, expiry: Mapping[str, Any], taken_at: int, now: float) -> Iterator[Risk]:
+def _check_leases(
+    passport: Passport, expiry: Mapping[str, Any], taken_at: int, now: float, data: str
+) -> Iterator[Risk]:
     leases = secret_leases(passport)
     estimates, any_expired = [], False
     for path, count in leases.items():
@@ -263,7 +267,7 @@ def _check_leases(passport: Passport, expiry: Mapping[str, Any], taken_at: int, 
         )
         yield Risk(
             "leases",
-            f"The snapshot {age} and lacks all later lease renewals. The restored "
+            f"The {data} {age} and lacks all later lease renewals. The restored "
             "cluster immediately revokes each expired lease and each lease of an expired token, even if an application "
             f"still uses the credentials. Leases that are expired or about to expire: {'; '.join(estimates)}. To keep "
             "the credentials valid, block the nodes' access to the databases and other target systems first "
