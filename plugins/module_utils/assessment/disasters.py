@@ -19,6 +19,7 @@ from .fixes import LOCK
 from .log_archive import measure_risk
 from .places import PORTABLE_SEALS
 from .pods import require_pods
+from .proof import find_escrow_proof
 from .recovery import describe_shares, get_seal, judge_restore, list_present_keys
 from .standby import judge_standby
 
@@ -231,7 +232,7 @@ def _open_with_escrow(estate: Estate, store: Backups, escrow: Snapshot) -> Verdi
         sources = [one for one in estate.stores if isinstance(one.snapshot, Snapshot) and one.snapshot.name == name]
         seconds = min((measure_risk(estate, source, age).seconds for source in sources), default=age)
         verdict = replace(verdict, why=why, seconds_at_risk=seconds)
-    fit = compare_keys(escrow.manifest, today)
+    fit = compare_keys(escrow.manifest, today, find_escrow_proof(estate, escrow))
     if fit is Fit.CURRENT:
         return verdict
     return replace(verdict, why=f"{verdict.why} It {fit.value}.", fix=estate.fixes.escrow())

@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ..base.times import format_utc
-from ..catalog.evidence import summarize
-from ..catalog.proven import COUNTS, ESCROW, LOGIN, SECRET, SHARES, Trial, judge, make_trial
+from ..catalog.evidence import summarize, summarize_cluster
+from ..catalog.proven import COUNTS, ESCROW, LOGIN, SECRET, SHARES, Trial, find_escrow_proofs, judge, make_trial
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import describe_rotation, get_passport
 from .estate import SURVIVES, UNKNOWN, Estate, Verdict
@@ -60,6 +60,11 @@ def add_proof(estate: Estate, disaster: str, verdict: Verdict) -> Verdict:
     return replace(verdict, proven_at=max(verdict.proven_at, standing.proven_at))
 
 
+def find_escrow_proof(estate: Estate, escrow: Snapshot) -> Trial | None:
+    """Return the trial in which this escrow snapshot has opened a snapshot with today's keys."""
+    return find_escrow_proofs(_list_trials(estate), _summarize_today(estate), estate.now).get(escrow.name)
+
+
 def find_rotation(estate: Estate) -> str:
     """Return the warning about a rotated seal key, or ""."""
     return describe_rotation(get_passport(_summarize_today(estate)))
@@ -92,6 +97,4 @@ def _summarize_today(estate: Estate) -> Manifest:
     if not keys["newer_key_id"] and keys["key_id"] == newest["key_id"]:
         # The assessment does not read a large snapshot to its end, but the backup has.
         keys = {**keys, "newer_key_id": newest["newer_key_id"]}
-    return summarize(
-        {"cluster_id": cluster.id, "cluster_name": cluster.name, "taken_at": format_utc(estate.now), "passport": keys}
-    )
+    return summarize_cluster(cluster.id, cluster.name, keys, estate.now)

@@ -16,7 +16,7 @@ from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate
 from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
 from .log_archive import measure_risk
 from .places import PORTABLE_SEALS
-from .proof import add_restores
+from .proof import add_restores, find_escrow_proof
 
 
 def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> Verdict:
@@ -62,7 +62,7 @@ def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age:
         why = f"{subject}, which is {format_age(age)} old. The objective is {format_age(estate.objective)}. {risk.why}"
         return Verdict(FAILS, SOME, why.strip(), renew, risk.seconds, needs=needs)
     log_doubt = None if any_age else risk.doubt
-    if doubt := snapshot.doubt or _find_doubt(snapshot, cluster, is_own, checks) or log_doubt:
+    if doubt := snapshot.doubt or _find_doubt(estate, snapshot, is_own, checks) or log_doubt:
         return replace(estate.unknown(doubt, f"{subject}, which is {format_age(age)} old.", renew), needs=needs)
     why = f"{subject}, which {'is intact' if snapshot.was_read else 'the backup has verified'}."
     if risk.seconds < age:
@@ -94,7 +94,8 @@ def _run_checks(snapshot: Snapshot, cluster: Cluster) -> list[Check]:
     return [check_version(nodes, source.manifest, False, source.newest_version), check_seal(nodes, source.seal_type)]
 
 
-def _find_doubt(snapshot: Snapshot, cluster: Cluster, is_own: bool | None, checks: list[Check]) -> Unknown | None:
+def _find_doubt(estate: Estate, snapshot: Snapshot, is_own: bool | None, checks: list[Check]) -> Unknown | None:
+    cluster = estate.cluster
     today = cluster.keys
     if isinstance(today, Unknown):
         gap = "Its keys were not compared with today's keys." if is_own else "It may be from another cluster."
@@ -109,6 +110,8 @@ def _find_doubt(snapshot: Snapshot, cluster: Cluster, is_own: bool | None, check
     for check in checks:
         if check.skip_reason:
             return Unknown(f"It is not known whether {check.name}: {check.skip_reason}.")
+    if snapshot.is_escrow and find_escrow_proof(estate, snapshot):
+        return None
     return _compare_keys(snapshot, today)
 
 

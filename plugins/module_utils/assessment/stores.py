@@ -17,13 +17,14 @@ from ..base.errors import CustodesError, FileError, MixedClustersError, S3Error,
 from ..catalog.choice import CANDIDATES, choose_in_stores
 from ..catalog.clusters import read_keys
 from ..catalog.copies import order, sort_newest_first
-from ..catalog.escrows import Escrow, find_best, list_escrows, locate_escrow
-from ..catalog.evidence import read_trials
+from ..catalog.escrows import Escrow, find_best, list_escrows, list_opened_marks, locate_escrow
+from ..catalog.evidence import read_trials, summarize_cluster
 from ..catalog.fetch import FetchResult, preview
 from ..catalog.inventory import take_inventory
 from ..catalog.kit_record import KitRecord, read_kit_record
+from ..catalog.proven import Trial, find_escrow_proofs
 from ..catalog.request import LATEST
-from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, predict_by_marks
+from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.base import Store
@@ -62,7 +63,8 @@ def observe_stores(stores: Sequence[Mapping[str, Any] | str], cluster: Cluster, 
         options = {name: value for name, value in parse_store(store).items() if value is not None}
         observed += _observe_with_escrow(options, cluster, now)
     ordinary = [one.found for one in observed if one.found and not one.is_escrow]
-    found = [_add_opened(one, ordinary) for one in observed]
+    trials = [trial for one in observed for trial in one.backups.trials]
+    found = [_add_opened(one, ordinary, trials, now) for one in observed]
     return list({one.label: one for one in found}.values())
 
 
@@ -73,19 +75,22 @@ def _observe_with_escrow(options: Mapping[str, Any], cluster: Cluster, now: floa
     escrows: list[Escrow] = []
     with suppress(FileError):
         escrows = list_escrows(open_store(folder), datetime.fromtimestamp(now, timezone.utc))
-    escrow = _observe(folder, cluster, now, _choose_escrow(escrows, cluster))
+    escrow = _observe(folder, cluster, now, _choose_escrow(escrows, cluster, own.backups.trials, now))
     if escrows and isinstance(unusable := escrow.backups.snapshot, NoSnapshot):
         return [own._replace(backups=replace(own.backups, rejected=[*own.backups.rejected, unusable.reason]))]
     return [own, escrow] if _may_have_escrow(escrow.backups) else [own]
 
 
-def _choose_escrow(escrows: Sequence[Escrow], cluster: Cluster) -> str:
+def _choose_escrow(escrows: Sequence[Escrow], cluster: Cluster, trials: Sequence[Trial], now: float) -> str:
     """Return the name of an older escrow snapshot if it fits today's keys better than the newest one, or LATEST."""
-    best = None if isinstance(cluster.keys, Unknown) else find_best(escrows, cluster.id, cluster.keys)
+    if isinstance(cluster.keys, Unknown):
+        return LATEST
+    today = summarize_cluster(cluster.id, cluster.name, cluster.keys, now)
+    best = find_best(escrows, cluster.id, cluster.keys, find_escrow_proofs(trials, today, now))
     return best[0].copy.entry.name if best and best[0] is not escrows[0] else LATEST
 
 
-def _add_opened(observed: _Observed, ordinary: Sequence[FetchResult]) -> Backups:
+def _add_opened(observed: _Observed, ordinary: Sequence[FetchResult], trials: Sequence[Trial], now: float) -> Backups:
     """Add to an escrow snapshot the newest snapshot that a recovery would open with it."""
     backups, escrow = observed
     snapshot = backups.snapshot
@@ -97,8 +102,9 @@ def _add_opened(observed: _Observed, ordinary: Sequence[FetchResult]) -> Backups
         if not find_obstacle(found.manifest or {}, get_passport(found.to_dict()), snapshot.passport)
     ]
     copies = sorted((copy for found in combinable for copy in found.alternatives), key=order, reverse=True)
+    marks = list_opened_marks(Escrow(escrow.copy, snapshot.manifest), trials, now)
     with suppress(FileError):
-        if copy := find_newest_opened(escrow.copy, copies, predict_by_marks(snapshot.manifest)):
+        if copy := find_newest_opened(escrow.copy, copies, lambda keys: keys.passport["root_key_mark"] in marks):
             opened = (copy.entry.name, copy.entry.taken_at.timestamp())
             return replace(backups, snapshot=replace(snapshot, opened=opened))
     return backups

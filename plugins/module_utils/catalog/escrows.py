@@ -4,6 +4,7 @@
 """Find escrow snapshots, and tell from their manifests whether they open a later snapshot.
 
 Only the key shares prove that. Without them, the marks of the encrypted keys show whether a key may have changed.
+A new seal key changes the marks but not the keys, so a restore by prove_vault outranks the marks.
 """
 
 from __future__ import annotations
@@ -18,10 +19,11 @@ from typing import Any, NamedTuple
 from ..base.untrusted import sanitize
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import ESCROW_FOLDER
-from ..snapshot.passport import Passport
+from ..snapshot.passport import Passport, get_passport
 from ..stores.base import Store
 from .copies import MAX_COMPARED, Copy, iter_valid_copies
 from .inventory import take_inventory
+from .proven import SHARES, Trial, find_escrow_proofs
 
 MARKS = ("root_key_mark", "recovery_key_mark")
 """The fields of the source's passport that ``escrow_of`` repeats."""
@@ -79,8 +81,29 @@ def get_marks(manifest: Manifest) -> dict[str, str]:
     return marks
 
 
-def compare_keys(manifest: Manifest, passport: Passport) -> Fit:
-    """Compare the escrow snapshot that has this manifest with a snapshot of the same cluster."""
+def list_opened_marks(escrow: Escrow, trials: Sequence[Trial], now: float) -> set[str]:
+    """Return the root key marks of the snapshots that an escrow snapshot is known to open."""
+    marks = {get_marks(escrow.manifest)["root_key_mark"]}
+    for tried in (trial["snapshot"] for trial in trials if trial.get("escrow")):
+        if escrow.copy.entry.name in find_escrow_proofs(trials, tried, now):
+            marks.add(get_passport(tried)["root_key_mark"])
+    return marks - {""}
+
+
+def compare_keys(manifest: Manifest, passport: Passport, proof: Trial | None = None) -> Fit:
+    """Compare the escrow snapshot that has this manifest with a snapshot of the same cluster.
+
+    `proof` is its item in the result of `find_escrow_proofs` for that snapshot.
+    """
+    fit = _compare_marks(manifest, passport)
+    if proof is None or fit is Fit.CURRENT:
+        return fit
+    # After a rekey, the previous shares still unseal the escrow snapshot.
+    may_have_used_old_shares = fit is Fit.OTHER_SHARES or SHARES in proof["failed"]
+    return Fit.OTHER_SHARES if may_have_used_old_shares else Fit.CURRENT
+
+
+def _compare_marks(manifest: Manifest, passport: Passport) -> Fit:
     then = get_marks(manifest)
     if not (then["root_key_mark"] and passport["root_key_mark"]):
         return Fit.UNKNOWN
@@ -91,10 +114,13 @@ def compare_keys(manifest: Manifest, passport: Passport) -> Fit:
     return Fit.CURRENT
 
 
-def find_best(escrows: Sequence[Escrow], cluster_id: str | None, passport: Passport) -> tuple[Escrow, Fit] | None:
+def find_best(
+    escrows: Sequence[Escrow], cluster_id: str | None, passport: Passport, proofs: Mapping[str, Trial] | None = None
+) -> tuple[Escrow, Fit] | None:
     """Return the escrow snapshot of a cluster that fits a snapshot best, or None if the cluster has none."""
     own = [escrow for escrow in escrows if escrow.manifest.get("cluster_id") == cluster_id]
-    fits = [(escrow, compare_keys(escrow.manifest, passport)) for escrow in own]
+    proofs = proofs or {}
+    fits = [(escrow, compare_keys(escrow.manifest, passport, proofs.get(escrow.copy.entry.name))) for escrow in own]
     current = [pair for pair in fits if pair[1] is Fit.CURRENT]
     # A restore can bring earlier keys back. Otherwise, no escrow snapshot is better than the newest one.
     newest_first = sorted(current or fits, key=lambda pair: pair[0].copy.entry.taken_at, reverse=True)

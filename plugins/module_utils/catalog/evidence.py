@@ -16,11 +16,11 @@ from contextlib import suppress
 from typing import Any, cast
 
 from ..base.errors import FileError, ManifestError, NewerFormatError, RefusedError
-from ..base.times import format_exact_time, parse_time, to_unix_time
+from ..base.times import format_exact_time, format_utc, parse_time, to_unix_time
 from ..base.untrusted import sanitize
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import format_taken_at, taken_at
-from ..snapshot.passport import get_passport
+from ..snapshot.passport import Passport, get_passport
 from ..stores.base import EVIDENCE, MANIFEST_SUFFIX, Store
 from .copies import MAX_COMPARED, Copy, isolate_store, list_store
 from .fetch import FetchResult
@@ -40,7 +40,7 @@ _SNAPSHOT = {
     "passport": {**dict.fromkeys(KEY_MARKS, str), "newer_key_id": str, "nodes": [str]},
 }
 _TRIAL = {
-    **dict.fromkeys(("by", "ended_at", "problem"), str),
+    **dict.fromkeys(("by", "ended_at", "problem", "escrow"), str),
     "snapshot": _SNAPSHOT,
     "passed": [str],
     "failed": [str],
@@ -58,6 +58,11 @@ def summarize(manifest: Manifest) -> Manifest:
         # The record is not encrypted, but this manifest is.
         summary["passport"]["nodes"] = []
     return cast("Manifest", summary)
+
+
+def summarize_cluster(cluster_id: str | None, name: str | None, keys: Passport, now: float) -> Manifest:
+    """Return the summary that a new snapshot of a running cluster would have."""
+    return summarize({"cluster_id": cluster_id, "cluster_name": name, "taken_at": format_utc(now), "passport": keys})
 
 
 def summarize_found(found: FetchResult) -> Manifest:

@@ -32,6 +32,7 @@ class Trial(TypedDict):
         passed, failed: the checks. A check that did not run is in neither list.
         secrets: the number of secrets in each mount, if COUNTS has passed.
         overdue_at: the time by which the schedule must have repeated the test, or 0 if there is no schedule.
+        escrow: the name of the escrow snapshot with which ESCROW has passed, or "" if that is not recorded.
     """
 
     by: str
@@ -42,6 +43,7 @@ class Trial(TypedDict):
     problem: str
     secrets: dict[str, int]
     overdue_at: int
+    escrow: str
 
 
 class Standing(NamedTuple):
@@ -82,6 +84,7 @@ def make_trial(
         problem=problem,
         secrets={},
         overdue_at=0,
+        escrow="",
     )
 
 
@@ -98,6 +101,17 @@ def judge(
     proofs = [trial for trial in passes if _stands_for(trial["snapshot"], snapshot, logins_since)]
     failures = [trial for trial in own if check in trial["failed"] and not _has_ended(trial, passes, snapshot)]
     return Standing(proofs[-1] if proofs else None, failures)
+
+
+def find_escrow_proofs(trials: Sequence[Trial], snapshot: Manifest, now: float) -> dict[str, Trial]:
+    """Return the name of each escrow snapshot that is proven to open a snapshot with these keys, and its proof."""
+    proofs = {}
+    for name in {trial["escrow"] for trial in trials if trial.get("escrow")}:
+        # A pass counts only for the escrow snapshot that it has used. A failure counts for all.
+        relevant = [trial for trial in trials if trial.get("escrow") == name or ESCROW in trial["failed"]]
+        if proof := judge(relevant, snapshot, now, ESCROW).proof:
+            proofs[name] = proof
+    return proofs
 
 
 def list_own(trials: Sequence[Trial], snapshot: Manifest) -> list[Trial]:

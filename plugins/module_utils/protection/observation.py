@@ -18,10 +18,11 @@ from ..backup.objective import Objective
 from ..base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
 from ..catalog.escrow_report import has_failed
 from ..catalog.escrows import Escrow, Fit, compare_keys, find_best, list_escrows, locate_escrow
+from ..catalog.evidence import summarize_cluster
 from ..catalog.fetch import preview
 from ..catalog.history import EMPTY, History, judge_newest, read_history
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
-from ..catalog.proven import Standing
+from ..catalog.proven import Standing, find_escrow_proofs
 from ..node.agent_needs import FAPOLICYD_ADVICE
 from ..snapshot.passport import get_passport
 from ..stores import open_store
@@ -311,7 +312,9 @@ def _find_escrow(
         return _find_reported_escrow(site, reader, cluster, stores)
     # The keys may have changed since the newest snapshot.
     today = reader.read(read_present_keys) or get_passport({})
-    best = find_best(escrows, cluster.health.cluster_id, today)
+    health, now = cluster.health, datetime.now(timezone.utc).timestamp()
+    summary = summarize_cluster(health.cluster_id, health.cluster_name, today, now)
+    best = find_best(escrows, health.cluster_id, today, find_escrow_proofs(history["trials"], summary, now))
     return best[1] if best and _is_usable(best[0], history) else None
 
 

@@ -44,6 +44,7 @@ class Rehearsal:
     Attributes:
         checks: the results by ID. A check that is missing had no running node.
         quorum: just enough of today's key shares.
+        escrow: the name of the escrow snapshot whose root key fits, or "".
         has_tried: whether a node was asked to restore the snapshot.
         restorable: the forms of the snapshot that a node has restored: with its own seal, and with the escrow's.
     """
@@ -52,6 +53,7 @@ class Rehearsal:
         self._request, self._bench, self._subject = request, bench, Subject(snapshot)
         self.checks: dict[str, Check] = {}
         self.quorum: Sequence[str] = ()
+        self.escrow = ""
         self.has_tried = False
         self.restorable: list[Subject] = []
 
@@ -152,6 +154,7 @@ class Rehearsal:
             if root_key and newest.is_opened_by(root_key):
                 if obstacle := find_obstacle(manifest, subject.passport, keys.passport):
                     return Check(FAILED, f"A recovery would not open the snapshot with {name}: {obstacle}.")
+                self.escrow = escrow.copy.entry.name
                 return self._restore_combined(name, keys, shares.quorum)
             problems.append(f"{name} has another root key." if root_key else f"The shares do not unseal {name}.")
         return Check(FAILED, f"{' '.join(problems[:3])} If the shares are right, run protect_vault for a new escrow.")

@@ -103,7 +103,10 @@ def _make_trial(rehearsal: Rehearsal, snapshot: FetchResult) -> Trial:
     if was_attempted and not rehearsal.restorable and RESTORE not in failed:
         failed.append(RESTORE)
     problem = " ".join(f'The check "{TITLES[name]}" did not pass.' for name in failed)
-    return make_trial(PROOF, time.time(), summarize_found(snapshot), passed=passed, failed=failed, problem=problem)
+    trial = make_trial(PROOF, time.time(), summarize_found(snapshot), passed=passed, failed=failed, problem=problem)
+    if ESCROW in passed:
+        trial["escrow"] = rehearsal.escrow
+    return trial
 
 
 def _store(stores: Sequence[Store], trial: Trial) -> list[str]:
