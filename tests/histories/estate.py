@@ -152,9 +152,14 @@ class Estate:
         pages = self.s3.get_paginator("list_objects_v2").paginate(**self.bucket)
         return {one["Key"]: one["ETag"] for page in pages for one in page.get("Contents", ())}
 
-    def list_snapshots(self, cluster="prod"):
+    def delete_objects(self, *prefixes):
+        for key in self.list_objects():
+            if key.startswith(prefixes):
+                self.s3.delete_object(**self.bucket, Key=key)
+
+    def list_snapshots(self):
         manifests = (key for key in self.list_objects() if key.endswith("Z.snap.json"))
-        return sorted(key.removesuffix(".json") for key in manifests if key.startswith(f"prod/{cluster}"))
+        return sorted(key.removesuffix(".json") for key in manifests if key.startswith("prod/prod-"))
 
     def copy_disk(self, cluster, agent):
         storage = json.loads(cluster.nodes[0].config_file.read_text())["storage"]

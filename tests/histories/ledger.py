@@ -68,6 +68,12 @@ class Ledger:
     def get_keys(self, moment=math.inf):
         return (self.list_markers(moment) or self.branches[0].markers[:1])[-1].keys
 
+    def choose_keys(self, trial):
+        """The operator keeps earlier key shares, but the assessment's promise has to hold with today's."""
+        if "the assessment" in trial.promises:
+            return list(self.get_keys())
+        return list(self.escrow_keys if trial.is_seal_lost else self.get_keys(trial.planned or trial.until))
+
     def look_up(self, names):
         known = {marker.name: marker for branch in self.branches for marker in branch.markers}
         return [known[name] for name in names if name in known]
@@ -122,7 +128,9 @@ class Ledger:
                 yield f"{source} agrees with the run: it promises {moment:.3f}, but the run lacks {lost}"
 
     def _list_lost(self, trial, moment):
-        return [marker.name for marker in self.list_markers(moment) if marker.name not in trial.found]
+        """A marker that a later restore has abandoned is not lost."""
+        markers = self.get_branch(max(moment, trial.stated)).markers
+        return [one.name for one in markers if one.acknowledged <= moment and one.name not in trial.found]
 
     def judge_metric(self, complete_until, now, absent_since):
         unstored = [marker.name for marker in self.list_markers(complete_until) if marker.sent > absent_since]

@@ -43,7 +43,7 @@ def play(history):
         lab.keep = bool(os.environ.get("LAB_KEEP"))
         if estate:
             markers = {one.name: round(one.sent, 3) for branch in estate.ledger.branches for one in branch.markers}
-            lines += [f"Markers: {markers}", "The agent's log:", estate.agent.log_tail()]
+            lines += [f"Markers: {markers}", "The agent's log:", estate.agent.log_tail(8)]
         return "\n".join([*lines, lab.logs("make histories")])
 
 
@@ -99,9 +99,7 @@ def _judge_metric(estate):
 
 def _survive(estate):
     """The operator removes the snapshots of other clusters, and accepts a new backup. Then nothing may be lost."""
-    for key in estate.list_objects():
-        if key.startswith(("prod/staging", "prod/kms")):
-            estate.s3.delete_object(**estate.bucket, Key=key)
+    estate.delete_objects("prod/staging", "prod/kms")
     estate.mark("calm")
     estate.run_backup(estate.agent, "--accept-flagged")
     if estate.has_log:

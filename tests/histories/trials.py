@@ -61,6 +61,7 @@ def lose_cluster(estate, trials, *, carries_on=False):
     rows = assess_disasters(estate)
     estate.agent.kill()
     estate.node.kill()
+    lost_at = time.time()
     disk = estate.node.data.rename(estate.make_directory("disk") / "data")
     listing = summarize_stores([open_store(estate.store)], 20, datetime.now(timezone.utc))
     for trial in trials:
@@ -70,7 +71,7 @@ def lose_cluster(estate, trials, *, carries_on=False):
         note = _recover(estate, trial)
         require(estate.ledger.judge(trial), trial.output, f"Assessment: {row}", *listing["table"])
     if carries_on and trial.found:
-        estate.ledger.fork(time.time(), trial.found)
+        estate.ledger.fork(lost_at, trial.found)
         estate.abandoned = set(estate.list_snapshots())
         estate.keys, estate.cluster.root_token = estate.ledger.get_keys(), estate.token
         (estate.agent.directory / "restored.json").write_text(json.dumps(note))
@@ -90,7 +91,8 @@ def _add_promises(trial, row, assessed_at, listing):
     if trial.until < math.inf:
         return
     trial.is_called_lost = row["verdict"] == "fails" and row["data_at_risk"] == "all"
-    if row["verdict"] == "survives":
+    needs_other_nodes = "needs nodes without a seal" in row["why"] and not trial.is_seal_lost
+    if row["verdict"] == "survives" and not needs_other_nodes:
         # The assessment rounds to seconds.
         trial.promises["the assessment"] = assessed_at - row["seconds_at_risk"] - 1
         if listing["latest"] and not trial.is_seal_lost:
@@ -102,19 +104,14 @@ def _recover(estate, trial):
     seal = {} if trial.is_seal_lost else estate.seal
     estate.install(estate.cluster, seal, is_upgraded=estate.is_upgraded and not trial.has_old_version)
     estate.cluster.wipe_and_start()
-    shutil.rmtree(estate.node.config_file.with_name("recovery.lock"), ignore_errors=True)
     request = "latest" if trial.until == math.inf else datetime.fromtimestamp(trial.until, timezone.utc).isoformat()
     settings = {"snapshot": request, "store": estate.store, "generate_root_enabled": False, "wait_timeout": 30}
     recovery = RecoveryBesideAgent.of(estate.origin, estate.make_directory("recovery"), **settings)
     objects = estate.list_objects()
-    keys = estate.ledger.escrow_keys if trial.is_seal_lost else estate.ledger.get_keys(trial.until)
-    plan = recovery.run(check=True, key_shares=list(keys))
+    plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
     if not plan.rc:
         trial.planned = _parse(re.findall(r"(?:Taken:|Log: replayed until) ([^\s,]+)", plan.output)[-1])
-        # The operator keeps earlier key shares, but "survives" has to hold with today's.
-        if not trial.is_seal_lost and "the assessment" not in trial.promises:
-            keys = estate.ledger.get_keys(trial.planned)
-    run = recovery.run(key_shares=list(keys))
+    run = recovery.run(key_shares=estate.ledger.choose_keys(trial))
     trial.changes = [*run.commands, *(objects.items() ^ estate.list_objects().items())]
     if estate.node.health() != 501:
         trial.changes.append("the node is initialized")
@@ -123,6 +120,10 @@ def _recover(estate, trial):
         loss = run.record["rpo_seconds"]
         trial.stated = 0 if loss is None else _parse(run.record["started_at"]) - loss
     trial.output = f"Request: {request}, {trial}\n--check:\n{plan.output}\nRun:\n{run.output}"
+    if run.rc:
+        # A failed run keeps its locks so that it can resume, but the next trial is independent.
+        shutil.rmtree(estate.node.config_file.with_name("recovery.lock"), ignore_errors=True)
+        estate.delete_objects("prod/recovery-lock")
     return recovery.note
 
 
