@@ -39,6 +39,9 @@ class Message:
 
 def read_varint(data: bytes, position: int, limit: int = 2**64 - 1) -> tuple[int, int]:
     """Return a varint and the position after it. Raises IndexError (cut off) or DataError (too large)."""
+    # Most numbers have one byte, and a replay reads eight of them for each entry.
+    if (byte := data[position]) <= 127 <= limit:
+        return byte, position + 1
     value = shift = 0
     last_shift = 28 if limit < 2**32 else 63  # A 32-bit number has up to 5 bytes, and a 64-bit number up to 10.
     while (byte := data[position]) > 127 and shift < last_shift:

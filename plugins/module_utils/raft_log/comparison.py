@@ -31,8 +31,8 @@ def compare(source: Path, sha256: str, entries: Iterable[Entry], later: Path, di
     """
     index, fingerprint = _read_fingerprint(later)
     with open_state(directory) as state:
-        state.keeps_values = False
-        machine = Machine(state, source, sha256)
+        with open_snapshot(source, sha256) as snapshot:
+            machine = Machine(state, snapshot)
         # The first step is the source itself, because an idle cluster writes no entries.
         for _step in chain([None], machine.run(entries)):
             if machine.position.index >= index and state.fingerprint == fingerprint:

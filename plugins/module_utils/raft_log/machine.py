@@ -9,11 +9,10 @@ import re
 from collections.abc import Iterable, Iterator
 from enum import Enum
 from itertools import chain
-from pathlib import Path
 from typing import NamedTuple
 
 from ..base.untrusted import DataError
-from ..snapshot.rewrite import open_snapshot
+from ..snapshot.rewrite import OpenSnapshot, UnpackedSnapshot
 from .entries import PUT, RESTORE, Commands, Entry, Operation, UnknownOperationError
 from .state import State, make_digest
 from .transactions import select_writes
@@ -49,11 +48,10 @@ class Position(NamedTuple):
 class Machine:
     """Load a snapshot into an empty state. `stop` and `reason` say why `run` has ended, once it has."""
 
-    def __init__(self, state: State, source: Path, sha256: str) -> None:
+    def __init__(self, state: State, snapshot: OpenSnapshot | UnpackedSnapshot) -> None:
         self._state = state
-        with open_snapshot(source, sha256) as snapshot:
-            state.load(snapshot.iter_entries())
-            self.position = Position(snapshot.meta["Index"], snapshot.meta["Term"], snapshot.written_at, state.growth)
+        state.load(snapshot)
+        self.position = Position(snapshot.meta["Index"], snapshot.meta["Term"], snapshot.written_at, state.growth)
         self.stop, self.reason = Stop.END, ""
 
     def run(self, entries: Iterable[Entry]) -> Iterator[list[tuple[bytes, int]]]:
@@ -77,7 +75,7 @@ class Machine:
         for entry, operations in reversed(commands):
             for kind, key, value in operations:
                 is_unique = kind == PUT and _CIPHERTEXT.match(value)
-                if is_unique and self._state.get(key).digest == make_digest(key, value):
+                if is_unique and self._state.read_digest(key) == make_digest(key, value):
                     return entry.index
         return self.position.index
 

@@ -6,12 +6,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
 from ..base.times import format_time
 from ..snapshot.archive import SnapshotInfo
-from ..snapshot.rewrite import rewrite
+from ..snapshot.rewrite import rewrite, unpack_snapshot
 from .entries import Entry
 from .machine import Machine, Position, Stop
 from .mass_deletion import DeletionWatch
@@ -43,7 +44,8 @@ def replay(
 ) -> Replayed:
     """Write a snapshot that includes the entries, in bounded memory. The same input gives the same file.
 
-    Only a forced restore accepts the result. The directory of `dest` also needs room for the entries.
+    Only a forced restore accepts the result. The directory of `dest` needs room for the entries and for the
+    unpacked source, which shrinks while the result grows.
 
     Args:
         sha256: the checksum that `source` had when it was verified.
@@ -54,13 +56,13 @@ def replay(
         SnapshotError: the source has changed. Nothing is written.
         RaftLogError, FileError, OSError: a file cannot be written or read.
     """
-    with open_state(dest.parent) as state:
-        machine = Machine(state, source, sha256)
+    with unpack_snapshot(source, sha256, dest.parent) as snapshot, open_state(dest.parent) as state:
+        machine = Machine(state, snapshot)
         percent = 100 if max_key_loss_percent is None else max_key_loss_percent
         end, stop, reason = _run(machine, entries, DeletionWatch(machine.position, state.count, percent))
         changes = state.iter_changes(end.index)
         meta = {"Index": end.index, "Term": end.term}
-        info = rewrite(source, sha256, changes, dest, growth=end.growth, meta=meta, written_at=int(end.time))
+        info = rewrite(nullcontext(snapshot), changes, dest, growth=end.growth, meta=meta, written_at=int(end.time))
     return Replayed(info, end.index, end.time, stop, reason)
 
 

@@ -1,11 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The storage of a server during a replay: a checksum of each version of each key, in a temporary database."""
+"""The storage of a server during a replay: each version of each key, in a temporary database."""
 
 from __future__ import annotations
 
 import hashlib
+import os
 import sqlite3
 import tempfile
 from collections.abc import Iterable, Iterator
@@ -13,7 +14,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import IO, NamedTuple
 
-from ..snapshot.rewrite import encode_entry
+from ..snapshot.rewrite import OpenSnapshot, UnpackedSnapshot, encode_entry
 from .entries import CHUNK_PREFIX, PUT, Operation, RaftLogError
 
 DIGEST_SIZE = 16
@@ -29,11 +30,15 @@ _AFTER_ALL = b"\xff"
 
 
 class Version(NamedTuple):
-    """The index that wrote a key (0 in the snapshot), its bytes in state.bin (0 if it is absent), and its checksum."""
+    """The index that wrote a key (0 in the snapshot), its bytes in state.bin (0 if it is absent), and their offset.
+
+    An entry of an unpacked snapshot has no `digest`: see `State.read_digest`.
+    """
 
     written: int
     size: int
     digest: bytes
+    place: int
 
 
 def make_digest(key: bytes, value: bytes) -> bytes:
@@ -47,7 +52,7 @@ class State:
     Attributes:
         count: the number of keys.
         growth: the bytes that state.bin has gained.
-        fingerprint: the XOR of the checksums of all keys.
+        fingerprint: the XOR of the checksums of all keys. It is not valid for an unpacked snapshot.
         stored_parts: the snapshot's values below `CHUNK_PREFIX`.
     """
 
@@ -56,19 +61,35 @@ class State:
         self._end = 0
         self.count = self.growth = self.fingerprint = 0
         self.stored_parts: dict[bytes, bytes] = {}
-        self.keeps_values = True
+        self._unpacked: UnpackedSnapshot | None = None
 
-    def load(self, entries: Iterable[tuple[bytes, bytes, int]]) -> None:
-        """Add the key, the value and the size of each entry of the snapshot."""
-        self._database.executemany("INSERT INTO versions VALUES (?, 0, ?, ?, 0)", self._count(entries))
+    def load(self, snapshot: OpenSnapshot | UnpackedSnapshot) -> None:
+        """Add the entries of a snapshot. Only with an unpacked one, the state keeps the values for `iter_changes`."""
+        if isinstance(snapshot, UnpackedSnapshot):
+            self._unpacked = snapshot
+            self._database.executemany("INSERT INTO versions VALUES (?, 0, ?, x'', ?)", self._locate(snapshot))
+        else:
+            rows = self._count(snapshot.iter_entries())
+            self._database.executemany("INSERT INTO versions VALUES (?, 0, ?, ?, 0)", rows)
         for key in self.stored_parts:
             self._database.execute("INSERT INTO versions VALUES (?, 1, 0, x'', 0)", (key,))
+
+    def _set_aside(self, key: bytes, value: bytes, size: int) -> None:
+        self.stored_parts[key] = value
+        self.growth -= size
+
+    def _locate(self, snapshot: UnpackedSnapshot) -> Iterator[tuple[bytearray, int, int]]:
+        for key, size, place in snapshot.iter_places():
+            if key.startswith(CHUNK_PREFIX):
+                self._set_aside(key, snapshot.read_value(size, place), size)
+                continue
+            self.count += 1
+            yield bytearray(key), size, place
 
     def _count(self, entries: Iterable[tuple[bytes, bytes, int]]) -> Iterator[tuple[bytearray, int, bytearray]]:
         for key, value, size in entries:
             if key.startswith(CHUNK_PREFIX):
-                self.stored_parts[key] = value
-                self.growth -= size
+                self._set_aside(key, value, size)
                 continue
             digest = make_digest(key, value)
             self.count += 1
@@ -78,9 +99,16 @@ class State:
 
     def get(self, key: bytes) -> Version:
         """Return the newest version of a key."""
-        query = "SELECT written, size, digest FROM versions WHERE key = ? ORDER BY written DESC LIMIT 1"
-        row = self._database.execute(query, (key,)).fetchone()
-        return Version(*row) if row else Version(0, 0, b"")
+        query = "SELECT written, size, digest, place FROM versions WHERE key = ? ORDER BY written DESC LIMIT 1"
+        row = self._database.execute(query, (bytearray(key),)).fetchone()
+        return Version(*row) if row else Version(0, 0, b"", 0)
+
+    def read_digest(self, key: bytes) -> bytes:
+        """Return the checksum of a key, or no bytes if it is absent. A replay needs few of a snapshot's checksums."""
+        version = self.get(key)
+        if self._unpacked and version.size and not version.digest:
+            return make_digest(key, self._unpacked.read_value(version.size, version.place))
+        return version.digest
 
     def write(self, index: int, operation: Operation) -> int:
         """Put or delete a key, and return the change of the number of keys."""
@@ -89,9 +117,9 @@ class State:
         data = digest = b""
         if kind == PUT:
             data, digest = encode_entry(key, value), make_digest(key, value)
-        row = (key, index, len(data), digest, self._end)
+        row = (bytearray(key), index, len(data), bytearray(digest), self._end)
         self._database.execute("INSERT OR REPLACE INTO versions VALUES (?, ?, ?, ?, ?)", row)
-        if self.keeps_values:
+        if self._unpacked:
             self._end += self._values.write(data)
         added = bool(data) - bool(old.size)
         self.count += added
@@ -116,9 +144,9 @@ class State:
             "SELECT key, size, place, max(written) FROM versions WHERE +written BETWEEN 1 AND ? "
             "GROUP BY key ORDER BY key"
         )
+        self._values.flush()
         for key, size, place, _written in self._database.execute(query, (until,)):
-            self._values.seek(place)
-            yield key, self._values.read(size)
+            yield key, os.pread(self._values.fileno(), size, place)
 
 
 @contextmanager

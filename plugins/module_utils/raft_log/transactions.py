@@ -43,10 +43,9 @@ def select_writes(operations: Sequence[Operation], state: State, base_index: int
 def _passes(check: Operation, state: State, start: int | None) -> bool:
     """Like the server, skip a check if its subject was not written after the start of the transaction."""
     if check.kind == VERIFY_READ:
-        version = state.get(check.key)
-        if start is not None and version.written <= start:
+        if start is not None and state.get(check.key).written <= start:
             return True
-        digest = version.digest or make_digest(check.key, b"")
+        digest = state.read_digest(check.key) or make_digest(check.key, b"")
     elif check.kind == VERIFY_LIST:
         prefix, after = (_read_parameter(check.key, name, str).encode() for name in "pa")
         folder = b"" if prefix in (b"", b"/") else prefix.removesuffix(b"/") + b"/"

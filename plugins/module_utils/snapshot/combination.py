@@ -15,7 +15,7 @@ from ..formats.protobuf import read_field
 from .archive import SnapshotInfo
 from .keys import Keys
 from .passport import RECOVERY, SEAL, STORED_KEYS
-from .rewrite import encode_entry, rewrite
+from .rewrite import encode_entry, open_snapshot, rewrite
 
 
 def combine(source: Path, sha256: str, escrow: Keys, dest: Path) -> SnapshotInfo:
@@ -25,7 +25,7 @@ def combine(source: Path, sha256: str, escrow: Keys, dest: Path) -> SnapshotInfo
     changes[RECOVERY] = b""
     size_before = sum(len(_encode(own, name)) for name in changes if name in own.entries)
     growth = sum(map(len, changes.values())) - size_before
-    return rewrite(source, sha256, sorted(changes.items()), dest, growth=growth)
+    return rewrite(open_snapshot(source, sha256), sorted(changes.items()), dest, growth=growth)
 
 
 def _encode(keys: Keys, name: bytes) -> bytes:

@@ -8,12 +8,15 @@ from __future__ import annotations
 import gzip
 import hashlib
 import json
+import os
 import tarfile
+import tempfile
 import zlib
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
+from typing import IO
 
 from ..base.errors import SnapshotMismatchError
 from ..base.files import new_file
@@ -23,6 +26,7 @@ from .archive import META, READ_SIZE, SEALED, STATE, SUMS, SnapshotInfo, Snapsho
 from .compression import GZIP_ERRORS, ChunkFile, unwrap
 
 _BLOCK = tarfile.BLOCKSIZE
+_PARTS = 32
 _Spans = list[tuple[bytes, int, int, int]]
 """The key of each entry, and the offsets of its start, of the end of its key, and of its end."""
 
@@ -41,7 +45,7 @@ class OpenSnapshot:
         self._file, self._archive = file, archive
         self.written_at = int(self._open_member(META).mtime)
         self.meta = load_json(self._read())
-        self._open_member(STATE)
+        self.state_size = self._open_member(STATE).size
 
     def iter_entries(self) -> Iterator[tuple[bytes, bytes, int]]:
         """Yield the key, the value and the encoded size of each entry."""
@@ -51,30 +55,11 @@ class OpenSnapshot:
             spans, used = _locate_entries(data)
             rest = data[used:]
             for key, start, key_end, end in spans:
-                length_end = key_end + 1
-                while length_end < end and data[length_end] > 127:
-                    length_end += 1
-                yield key, data[length_end + 1 : end], end - start
+                yield key, _get_value(data, key_end, end), end - start
 
-    def merge(self, changes: Iterator[tuple[bytes, bytes]]) -> Iterator[bytes]:
-        """Yield the changed state.bin. It is sorted, so all entries after the last change are copied unparsed."""
-        change, rest = next(changes, None), b""
-        while change and (chunk := self._read()):
-            data, copied = rest + chunk, 0
-            spans, used = _locate_entries(data)
-            for key, start, _key_end, end in spans:
-                while change and change[0] <= key:
-                    yield data[copied:start]
-                    yield change[1]
-                    copied = end if change[0] == key else start
-                    change = next(changes, None)
-            yield data[copied:used]
-            rest = data[used:]
-        yield rest
-        yield from iter(self._read, b"")
-        while change:
-            yield change[1]
-            change = next(changes, None)
+    def take_state(self) -> Iterator[bytes]:
+        """Yield the bytes of state.bin."""
+        return iter(self._read, b"")
 
     def read_sealed_sums(self) -> bytes:
         """Return the last member."""
@@ -110,9 +95,72 @@ def open_snapshot(source: Path, sha256: str | None = None) -> Iterator[OpenSnaps
             raise _make_changed_error(source) from error
 
 
+class UnpackedSnapshot:
+    """A private copy of a snapshot, which needs no second decompression and no second checksum.
+
+    It has state.bin in several files, so that it can free its disk space while a changed snapshot is written.
+    """
+
+    def __init__(self, snapshot: OpenSnapshot, files: list[IO[bytes]]) -> None:
+        self.meta, self.written_at = snapshot.meta, snapshot.written_at
+        self._files = files
+        chunks_per_file = snapshot.state_size // (len(files) * READ_SIZE) + 1
+        self._file_size = chunks_per_file * READ_SIZE
+        for number, chunk in enumerate(snapshot.take_state()):
+            files[number // chunks_per_file].write(chunk)
+        for file in files:
+            file.flush()
+        self._sealed_sums = snapshot.read_sealed_sums()
+
+    def iter_places(self) -> Iterator[tuple[bytes, int, int]]:
+        """Yield the key, the encoded size and the offset of each entry."""
+        offset, rest = 0, b""
+        while chunk := self._read(offset + len(rest), READ_SIZE):
+            data = rest + chunk
+            spans, used = _locate_entries(data)
+            for key, start, _key_end, end in spans:
+                yield key, end - start, offset + start
+            offset += used
+            rest = data[used:]
+
+    def read_value(self, size: int, offset: int) -> bytes:
+        """Return the value of an entry from `iter_places`."""
+        data = b""
+        while chunk := self._read(offset + len(data), size - len(data)):
+            data += chunk
+        spans, _used = _locate_entries(data)
+        _key, _start, key_end, end = spans[0]
+        return _get_value(data, key_end, end)
+
+    def take_state(self) -> Iterator[bytes]:
+        """Yield the bytes of state.bin, and delete them."""
+        for file in self._files:
+            with file:
+                file.seek(0)
+                yield from iter(partial(file.read, READ_SIZE), b"")
+
+    def read_sealed_sums(self) -> bytes:
+        """Return the last member."""
+        return self._sealed_sums
+
+    def _read(self, offset: int, limit: int) -> bytes:
+        number, start = divmod(offset, self._file_size)
+        return os.pread(self._files[number].fileno(), limit, start)
+
+
+@contextmanager
+def unpack_snapshot(source: Path, sha256: str, directory: Path) -> Iterator[UnpackedSnapshot]:
+    """Copy a verified snapshot to temporary files in a directory. Raises SnapshotError and OSError."""
+    with ExitStack() as stack:
+        # Not through base/: the files have no names.
+        files: list[IO[bytes]] = [stack.enter_context(tempfile.TemporaryFile(dir=directory)) for _part in range(_PARTS)]
+        with open_snapshot(source, sha256) as snapshot:
+            unpacked = UnpackedSnapshot(snapshot, files)
+        yield unpacked
+
+
 def rewrite(
-    source: Path,
-    sha256: str,
+    source: AbstractContextManager[OpenSnapshot | UnpackedSnapshot],
     changes: Iterable[tuple[bytes, bytes]],
     dest: Path,
     *,
@@ -125,7 +173,7 @@ def rewrite(
     The sealed checksums stay those of the source, so only a forced restore accepts the result.
 
     Args:
-        sha256: the checksum that `source` had when it was verified.
+        source: provides the snapshot. `dest` appears only if it ends without an error.
         changes: sorted keys, each with the result of `encode_entry`, or with no bytes to remove it.
         growth: the bytes that state.bin gains. Its size precedes it in the archive.
         meta: new values for meta.json.
@@ -136,7 +184,7 @@ def rewrite(
         FileError, OSError: a file cannot be written or read.
     """
     reader = SnapshotReader()
-    with new_file(dest, sync=False) as output, open_snapshot(source, sha256) as snapshot:
+    with new_file(dest, sync=False) as output, source as snapshot:
         snapshot.meta.update(meta or {})
         snapshot.meta["Size"] += growth
         parts = _format_archive(snapshot, iter(changes), written_at or snapshot.written_at)
@@ -144,6 +192,27 @@ def rewrite(
             reader.feed(data)
             output.write(data)
         return reader.finish()
+
+
+def _merge(chunks: Iterator[bytes], changes: Iterator[tuple[bytes, bytes]]) -> Iterator[bytes]:
+    """Yield the changed state.bin. It is sorted, so all entries after the last change are copied unparsed."""
+    change, rest = next(changes, None), b""
+    while change and (chunk := next(chunks, b"")):
+        data, copied = rest + chunk, 0
+        spans, used = _locate_entries(data)
+        for key, start, _key_end, end in spans:
+            while change and change[0] <= key:
+                yield data[copied:start]
+                yield change[1]
+                copied = end if change[0] == key else start
+                change = next(changes, None)
+        yield data[copied:used]
+        rest = data[used:]
+    yield rest
+    yield from chunks
+    while change:
+        yield change[1]
+        change = next(changes, None)
 
 
 def _locate_entries(data: bytes) -> tuple[_Spans, int]:
@@ -170,6 +239,13 @@ def _locate_entries(data: bytes) -> tuple[_Spans, int]:
         return spans, start
 
 
+def _get_value(data: bytes, key_end: int, end: int) -> bytes:
+    length_end = key_end + 1
+    while length_end < end and data[length_end] > 127:
+        length_end += 1
+    return data[length_end + 1 : end]
+
+
 def _require_checksum(chunks: Iterable[bytes], sha256: str, source: Path) -> Iterator[bytes]:
     """The result gets new checksums, which would hide a change of the source."""
     digest = hashlib.sha256()
@@ -187,13 +263,15 @@ def _make_changed_error(source: Path) -> SnapshotMismatchError:
     )
 
 
-def _format_archive(snapshot: OpenSnapshot, changes: Iterator[tuple[bytes, bytes]], time: int) -> Iterator[bytes]:
+def _format_archive(
+    snapshot: OpenSnapshot | UnpackedSnapshot, changes: Iterator[tuple[bytes, bytes]], time: int
+) -> Iterator[bytes]:
     """Yield the new tar. The module tarfile would pad it, which no server does."""
     meta = json.dumps(snapshot.meta, separators=(",", ":")).encode() + b"\n"
     yield _format_member(META, meta, time)
     size, digest = snapshot.meta["Size"], hashlib.sha256()
     yield _format_header(STATE, size, time)
-    for part in snapshot.merge(changes):
+    for part in _merge(snapshot.take_state(), changes):
         digest.update(part)
         yield part
     yield bytes(-size % _BLOCK)

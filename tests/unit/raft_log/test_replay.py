@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.repl
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.combination import combine
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.keys import Keys
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.rewrite import unpack_snapshot
 from lab.archives import write_archive
 from lab.sealed import list_escrow_entries, list_kms_entries
 from unit.raft_log.simulated_server import Server, delete, encode
@@ -183,3 +184,14 @@ def test_a_checkpoint_of_the_log_verifier_is_skipped_but_a_part_with_its_byte_is
     assert run(server).info.state_sha256 == server.sha256(103)
     assert not server.entries[1].is_restore
     assert find_events(server.entries) == []
+
+
+def test_an_unpacked_snapshot_has_values_across_its_files_and_frees_them(tmp_path):
+    values = {"a": b"", "b": bytes(range(251)) * 40_000, "c": b"last"}
+    server = Server()
+    server.history[100] = values
+    with unpack_snapshot(*server.save(tmp_path / "base"), tmp_path) as snapshot:
+        found = {key.decode(): snapshot.read_value(size, place) for key, size, place in snapshot.iter_places()}
+        assert found == values
+        is_freed = [snapshot._files[0].closed for _chunk in snapshot.take_state()]
+        assert is_freed[:3] == [False, False, True]
