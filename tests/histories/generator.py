@@ -23,6 +23,14 @@ _IMPOSSIBLE = {"shamir": ("rotate_seal", "retire_seal", "escrow"), "snapshots": 
 REGRESSIONS = {
     "delayed-backup": "openbao transit log slow_store",
     "disk-copy": "openbao transit log clone_disk",
+    "disk-copy-without-log": "openbao shamir snapshots clone_disk",
+    "clock-hides-lag": "openbao transit log step_clock restart absent_store",
+    "backup-from-tomorrow": "openbao transit snapshots step_clock back_up",
+    "root-key-in-log": "openbao transit log escrow rotate_root",
+    "flagged-branch": "openbao shamir log restore_by_hand",
+    "upgrade-in-log": "openbao shamir log upgrade",
+    "restored-copy": "openbao shamir snapshots clone_snapshot",
+    "backup-after-rewind": "openbao shamir snapshots delete_mount delete_mount back_up rewind back_up",
 }
 """The shortest history of each fault that was found."""
 

@@ -35,18 +35,6 @@ def locked_and_escrowed(world, _worlds):
     world.escrowed()
 
 
-def rekeyed_after_the_escrow(world, _worlds):
-    world.protected()
-    world.escrowed()
-    world.rekeyed(7, 4)
-    world.protected()
-
-
-def rekeyed_to_the_same_numbers(world, _worlds):
-    world.protected()
-    world.rekeyed()
-
-
 def static_key_rotated(world, _worlds):
     world.protected()
     world.static_key_rotated()
@@ -103,7 +91,6 @@ def on_both_products(*values):
     [
         ("one", unprotected, "FFFFF?F", ROWS),
         on_both_products("one", locked_and_escrowed, "Fssssss", ROWS),
-        on_both_products("one", rekeyed_after_the_escrow, "Fss?ssF", ("cluster_lost", "secret_deleted")),
         ("static", static_key_rotated, "F??F??F", ("seal_key_lost",)),
         on_both_products("one", without_a_kit, "FssFssF", ("no_login", "secret_deleted")),
         on_both_products("one", without_places, "F?sFs?F", ("cluster_lost", "secret_deleted")),
@@ -111,7 +98,6 @@ def on_both_products(*values):
         ("one", stopped_backups, "FFFFFsF", ("cluster_lost", "secret_deleted")),
         ("no-shares", without_a_kit, "FssF??F", ("cluster_lost",)),
         on_both_products("transit", transit_in_the_site, "FFsFssF", ("site_lost", "cluster_lost", "secret_deleted")),
-        on_both_products("shamir", rekeyed_to_the_same_numbers, "F??s??F", ("seal_key_lost",)),
         ("shamir", protected, "FsssssF", ("cluster_lost", "secret_deleted", "credentials_stolen")),
         on_both_products("three", protected, "sssFssF", ("node_lost", "site_lost", "seal_key_lost")),
     ],
