@@ -29,6 +29,9 @@ REGRESSIONS = {
     "root-key-in-log": "openbao transit log escrow rotate_root",
     "flagged-branch": "openbao shamir log restore_by_hand",
     "upgrade-in-log": "openbao shamir log upgrade",
+    "listing-of-two-clusters": "openbao shamir log foreign restart",
+    "escrow-of-two-clusters": "openbao transit snapshots escrow clone_snapshot",
+    "damaged-branch": "openbao transit log restart rewind damage_snapshot",
     "restored-copy": "openbao shamir snapshots clone_snapshot",
     "backup-after-rewind": "openbao shamir snapshots delete_mount delete_mount back_up rewind back_up",
 }

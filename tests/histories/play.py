@@ -107,6 +107,9 @@ def _survive(estate):
         estate.mark("last")
         if not estate.wait_archived(estate.agent, 60):
             raise trials.ViolationError(f"{SURVIVES}: the metric of the log does not reach the present")
+    if "prove_vault has failed" in trials.assess_disasters(estate)["cluster_lost"]["why"]:
+        # Only a new proof ends the failure of an earlier one.
+        events.prove(estate)
     trials.require_survival(estate, "cluster_lost", SURVIVES)
     trial, names = Trial(), [marker.name for marker in estate.ledger.list_markers()]
     trials.lose_cluster(estate, [trial], carries_on=True)

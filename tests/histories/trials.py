@@ -85,7 +85,9 @@ def lose_cluster(estate, trials, *, carries_on=False):
 
 
 def _add_promises(trial, row, assessed_at, listing):
-    periods = [(_parse(period["start"]), _parse(period["end"])) for period in listing["periods"]]
+    periods = [
+        (_parse(period["start"]), _parse(period["end"])) for period in listing["periods"] if not period.get("refusal")
+    ]
     if any(start <= trial.until <= end for start, end in periods):
         trial.promises["the listing"] = trial.until
     if trial.until < math.inf:
