@@ -74,7 +74,8 @@ def _disturb(estate, names):
         for end_previous in lasting.values():
             end_previous()
         lasting = {name: end} if end else {}
-    requests = [Trial(), *map(Trial, estate.seconds or seconds[len(seconds) // 2 :][:1])]
+    middle = (len(seconds) - 1) // 2
+    requests = [Trial(), *map(Trial, estate.seconds or seconds[middle : middle + 1])]
     if estate.ledger.escrow_keys:
         requests.append(Trial(is_seal_lost=True))
     if estate.is_upgraded:
