@@ -16,11 +16,14 @@ from typing import Any
 
 from ..backup import job, restore_note, state
 from ..backup.download import Source
+from ..backup.log_retention import prune_log
 from ..backup.own_site import OwnSite, read_own_record
-from ..backup.settings import Settings
+from ..backup.settings import LOG_KEEP_DAYS, Settings
 from ..base.errors import BusyError, ConfigError, FileError, SnapshotError
 from ..base.files import new_file
 from ..base.times import parse_time
+from ..base.untrusted import sanitize
+from ..raft_log.archive import Archive, name_owner
 from ..raft_log.chain import Member
 from ..raft_log.files import NodeLog
 from ..raft_log.proof import MAX_SPOOL_BYTES
@@ -65,8 +68,17 @@ class OwnNode:
         record = read_own_record(self._config)
         # A listener may redact the version.
         version = health.get("version") or self._manifest.get("vault_version") or ""
-        self._leader = Leader(str(version), record["site"] if record else "", (health.get("cluster_id"), note))
+        owner = name_owner(health.get("cluster_name"))
+        self._leader = Leader(str(version), record["site"] if record else "", (health.get("cluster_id"), note), owner)
         return self._leader
+
+    def read_server_index(self) -> int:
+        return int(self._client.status("sys/leader")[1].get("raft_applied_index") or 0)
+
+    def prune(self, archive: Archive, since: float) -> None:
+        former_names = sanitize(self._manifest.get("former_names"), [str])
+        if self._leader:
+            prune_log(archive, {self._leader.owner, *map(name_owner, former_names)}, since, time.time())
 
     def read_snapshot(self) -> OwnSnapshot | None:
         path = self._settings.state_directory / state.STATE
@@ -137,7 +149,7 @@ def _read_change_time(path: str | Path) -> int:
 def _read_options(section: object, settings: Settings) -> Options:
     if not isinstance(section, dict) or not isinstance(section.get("data_directory"), str):
         raise ConfigError("raft_log.data_directory is not set. Run protect_vault with a vault_rpo below two minutes.")
-    numbers = {"rpo": section.get("rpo", 0), "keep_days": section.get("keep_days", 2)}
+    numbers = {"rpo": section.get("rpo", 0), "keep_days": section.get("keep_days", LOG_KEEP_DAYS)}
     for name, value in numbers.items():
         if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 < value < math.inf:
             raise ConfigError(f"raft_log.{name} is {value!r}, but must be a positive number.")

@@ -167,7 +167,7 @@ def pack_pod_libraries(files: Mapping[str, bytes]) -> dict[str, bytes]:
 
 def _read_for_pod(path: str) -> bytes:
     """A pod archives no Raft log, and has no room for that code."""
-    if path.startswith(("raft_log/", "catalog/roll_forward.py")):
+    if path.startswith(("raft_log/", "backup/log_", "catalog/log_", "catalog/roll_forward.py")):
         raise FileNotFoundError(path)
     return read_package_file(path)
 

@@ -14,7 +14,7 @@ from ..offline.node_options import SEAL_TYPES
 from ..recovery.restore.risks import find_login_problem
 from ..snapshot.manifest import known_dependencies
 from .estate import ALL, FAILS, NONE, SURVIVES, UNKNOWN, Estate, Verdict, rank
-from .facts import Backups, Lock, Login, Snapshot, Unknown
+from .facts import Backups, Lock, Login, NoSnapshot, Snapshot, Unknown
 from .fixes import LOCK
 from .log_archive import measure_risk
 from .places import PORTABLE_SEALS
@@ -182,6 +182,8 @@ def _restore_after_theft(estate: Estate, store: Backups, _snapshot: Snapshot, re
     why += " If a thief deletes or overwrites it, a recovery reads the locked version."
     # Only the assessment's own credentials were tried. And a restore test reads only the current version.
     access = "credentials with s3:ListBucketVersions and s3:GetObjectVersion in the kit"
+    if store.options["type"] != "s3":
+        access = "credentials that can list and read earlier versions in the kit"
     return replace(restore, why=why, needs=(*restore.needs, _LOGIN, access), proven_at=0)
 
 
@@ -203,7 +205,7 @@ def lose_seal_key(estate: Estate) -> Verdict:
         return _lose_key_share(estate)
     snapshots = [(store, store.snapshot) for store in estate.stores if isinstance(store.snapshot, Snapshot)]
     if verdicts := [_open_with_escrow(estate, store, snapshot) for store, snapshot in snapshots if snapshot.is_escrow]:
-        verdict = min(verdicts, key=rank)
+        verdict = _require_one_cluster(estate, min(verdicts, key=rank))
         return require_pods(estate, replace(verdict, why=f"On nodes without a seal: {verdict.why}"))
     why = f"Recovery key shares cannot replace the key of the {cluster.seal} seal."
     if estate.has_other_storage:
@@ -225,14 +227,14 @@ def _open_with_escrow(estate: Estate, store: Backups, escrow: Snapshot) -> Verdi
     verdict, today = judge_restore(estate, store, any_age=True), estate.cluster.keys
     if verdict.verdict != SURVIVES or isinstance(today, Unknown):
         return verdict
+    fit = compare_keys(escrow.manifest, today, find_escrow_proof(estate, escrow))
     if escrow.opened:
-        name, taken_at = escrow.opened
+        name, until = escrow.opened
         why = f"The escrow snapshot {escrow.name} in {store.label} opens {name}."
-        age = max(round(estate.now - taken_at), 0)
+        age = max(round(estate.now - until), 0)
         sources = [one for one in estate.stores if isinstance(one.snapshot, Snapshot) and one.snapshot.name == name]
         seconds = min((measure_risk(estate, source, age).seconds for source in sources), default=age)
-        verdict = replace(verdict, why=why, seconds_at_risk=seconds)
-    fit = compare_keys(escrow.manifest, today, find_escrow_proof(estate, escrow))
+        verdict = replace(verdict, why=why, seconds_at_risk=age if fit is Fit.OTHER_ROOT_KEY else seconds)
     if fit is Fit.CURRENT:
         return verdict
     return replace(verdict, why=f"{verdict.why} It {fit.value}.", fix=estate.fixes.escrow())
@@ -325,9 +327,15 @@ def _find_latest(estate: Estate) -> Backups | None:
     return next((store for store in estate.stores if store.snapshot in latest), None)
 
 
+def _require_one_cluster(estate: Estate, best: Verdict) -> Verdict:
+    """A recovery stops at a store with several clusters, even if another store or an escrow snapshot is good."""
+    mixed = [store for store in estate.stores if isinstance(store.snapshot, NoSnapshot) and store.snapshot.is_mixed]
+    return judge_restore(estate, mixed[0]) if mixed and best.verdict == SURVIVES else best
+
+
 def _require_latest(estate: Estate, best: Verdict) -> Verdict:
     """A good store does not help if a recovery prefers the snapshot of a bad one."""
-    store = _find_latest(estate)
+    store, best = _find_latest(estate), _require_one_cluster(estate, best)
     if best.verdict != SURVIVES or store is None:
         return best
     latest = judge_restore(estate, store)

@@ -191,7 +191,7 @@ class Snapshot:
         made_at: time at which an escrow snapshot was written, and was restored without the KMS. Otherwise 0.
         newer: name of a newer snapshot that the recovery passes over because it has no manifest.
         tampering: see `FetchResult`.
-        opened: for an escrow snapshot, the name and the time of the newest snapshot that it is known to open.
+        opened: for an escrow snapshot, the newest snapshot that it is known to open, and until when it opens the log.
     """
 
     name: str

@@ -5,17 +5,23 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 
 from ..backup.schedule import MIN_RPO
+from ..base.times import CLOCK_TOLERANCE
+from ..catalog.clusters import read_keys
+from ..catalog.copies import Copy
 from ..catalog.fetch import FetchResult
-from ..catalog.log_offers import list_offers
-from ..raft_log.archive import open_archive
+from ..catalog.log_offers import Offer, list_offers
+from ..raft_log.archive import name_owner, open_archive
 from ..raft_log.chain import Chain
-from ..raft_log.reading import Reading
 from ..raft_log.shipper import IDLE_SECONDS
+from ..recovery.restore.escrow_choice import Opens
+from ..snapshot.names import cluster_in_name
 from ..stores.base import Store
 from .facts import Log, Unknown
 
@@ -37,7 +43,8 @@ def observe_log(
     The first write after an idle time looks like a long lag, so the service gets the time of its objective to store it.
     """
     archive, started = open_archive(store), clock()
-    while head := archive.read_head():
+    owner = name_owner(cluster_in_name(found.copy.entry.name))
+    while head := archive.read_head(owner):
         now = clock()
         lag = _measure_lag(head, applied_index, started, now)
         is_silent = now - head.complete_until > MAX_SILENCE
@@ -45,15 +52,23 @@ def observe_log(
         if not is_behind or is_silent or now - started >= min(head.rpo, MIN_RPO):
             break
         sleep(1)
-    if head is None or not (offers := list_offers(found, [store], None, lambda _warning: None)):
+    if head is None or not (offers := list_offers(found, [store], math.inf, now, lambda _warning: None)):
         return None
-    reading = offers[0].reading
-    if problem := _find_problem(reading, head):
-        lag = max(now - reading.complete_until, 0)
+    offer = offers[0]
+    if problem := _find_problem(offer, head):
+        lag = max(now - offer.reach.time, 0)
     log = Log(head.rpo, round(lag or 0), _get_proof_time(head, now), is_silent, problem)
     if not archive.is_authenticated:
         return replace(log, doubt=_NO_KEY)
     return replace(log, doubt=_NO_INDEX) if lag is None else log
+
+
+def find_opened_time(copy: Copy, opens: Opens, now: float) -> float:
+    """Return the time until which an escrow snapshot opens a snapshot and its log. Raises FileError."""
+    found = FetchResult(copy, Path(), copy.manifest())
+    offers = list_offers(found, [copy.store], math.inf, now, lambda _warning: None)
+    times = [offer.limit(read_keys(copy), opens).time for offer in offers if offer.archive.is_authenticated]
+    return max([copy.entry.taken_at.timestamp(), *times])
 
 
 def _measure_lag(head: Chain, applied_index: int, started: float, now: float) -> float | None:
@@ -63,7 +78,9 @@ def _measure_lag(head: Chain, applied_index: int, started: float, now: float) ->
         return age
     if not applied_index:
         return None
-    return min(now - started, head.rpo) if head.index >= applied_index else age
+    # The index was read a moment ago. If the archive had passed it even before, the cluster was restored.
+    has_passed_since = head.index > applied_index and head.complete_until >= started - CLOCK_TOLERANCE
+    return min(now - started, head.rpo) if head.index == applied_index or has_passed_since else age
 
 
 def _get_proof_time(head: Chain, now: float) -> float:
@@ -73,10 +90,10 @@ def _get_proof_time(head: Chain, now: float) -> float:
     return now if head.index <= head.proof.raft_index else head.proof.at
 
 
-def _find_problem(reading: Reading, head: Chain) -> str:
+def _find_problem(offer: Offer, head: Chain) -> str:
     """Return the reason why a recovery's replay ends early, or ""."""
-    if problem := reading.problem or head.distrust:
+    if problem := offer.reading.problem or head.distrust:
         return problem
-    if reading.complete_until < head.complete_until:
+    if offer.start.chain.name != head.name or offer.reach.raft_index < head.index:
         return "The newest segments do not continue the snapshot that a recovery chooses."
     return ""

@@ -17,14 +17,14 @@ from ..base.errors import CustodesError, FileError, MixedClustersError, S3Error,
 from ..catalog.choice import CANDIDATES, choose_in_stores
 from ..catalog.clusters import read_keys
 from ..catalog.copies import order, sort_newest_first
-from ..catalog.escrows import Escrow, find_best, list_escrows, list_opened_marks, locate_escrow
+from ..catalog.escrows import Escrow, find_best, list_escrows, locate_escrow
 from ..catalog.evidence import read_trials, summarize_cluster
 from ..catalog.fetch import FetchResult, preview
 from ..catalog.inventory import take_inventory
 from ..catalog.kit_record import KitRecord, read_kit_record
 from ..catalog.proven import Trial, find_escrow_proofs
 from ..catalog.request import LATEST
-from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle
+from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, find_source, predict_by_marks
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.base import Store
@@ -33,7 +33,7 @@ from ..stores.options import parse_store
 from ..stores.s3_client import Bucket
 from .facts import Backups, Cluster, Log, NoSnapshot, Snapshot, Unknown
 from .locks import observe_lock
-from .log_status import observe_log
+from .log_status import find_opened_time, observe_log
 
 MAX_DOWNLOAD = 256 * 2**20
 """Size in bytes of the largest snapshot to verify. The limit keeps an assessment within seconds."""
@@ -102,11 +102,12 @@ def _add_opened(observed: _Observed, ordinary: Sequence[FetchResult], trials: Se
         if not find_obstacle(found.manifest or {}, get_passport(found.to_dict()), snapshot.passport)
     ]
     copies = sorted((copy for found in combinable for copy in found.alternatives), key=order, reverse=True)
-    marks = list_opened_marks(Escrow(escrow.copy, snapshot.manifest), trials, now)
+    opens = predict_by_marks(Escrow(escrow.copy, snapshot.manifest), trials, now)
     with suppress(FileError):
-        if copy := find_newest_opened(escrow.copy, copies, lambda keys: keys.passport["root_key_mark"] in marks):
-            opened = (copy.entry.name, copy.entry.taken_at.timestamp())
-            return replace(backups, snapshot=replace(snapshot, opened=opened))
+        if copy := find_newest_opened(escrow.copy, copies, opens) or find_source(escrow.copy, copies, opens):
+            until = find_opened_time(copy, opens, now)
+            if until > snapshot.taken_at:
+                return replace(backups, snapshot=replace(snapshot, opened=(copy.entry.name, until)))
     return backups
 
 

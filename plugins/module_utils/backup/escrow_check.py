@@ -12,6 +12,8 @@ from typing import NamedTuple
 
 from ..base.errors import FileError
 from ..catalog.escrows import Escrow, Fit, find_best, list_escrows
+from ..catalog.evidence import read_trials
+from ..catalog.proven import Trial, find_escrow_proofs
 from ..net.deadline import run_within
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import get_passport
@@ -29,8 +31,13 @@ class EscrowCheck(NamedTuple):
     warnings: Sequence[str] = ()
 
 
-def check_escrow(stores: Sequence[Store], newest: Manifest, previous: Manifest | None, now: datetime) -> EscrowCheck:
-    """Compare the escrow snapshots in these stores with the newest snapshot. `previous` is the snapshot before it."""
+def check_escrow(
+    stores: Sequence[Store], newest: Manifest, previous: Manifest | None, now: datetime, evidence: Sequence[Store] = ()
+) -> EscrowCheck:
+    """Compare the escrow snapshots in these stores with the newest snapshot. `previous` is the snapshot before it.
+
+    `evidence` are the stores with the results of prove_vault.
+    """
     if newest.get("seal_type") == "shamir":
         return EscrowCheck()
     escrows: list[Escrow] = []
@@ -43,6 +50,9 @@ def check_escrow(stores: Sequence[Store], newest: Manifest, previous: Manifest |
         if problem:
             warnings.append(f"Cannot check the escrow snapshots in {store.label}: {problem}")
     best = find_best(escrows, newest.get("cluster_id"), get_passport(newest))
+    if best and best[1] is not Fit.CURRENT:
+        proofs = find_escrow_proofs(_read_evidence(evidence), newest, now.timestamp())
+        best = find_best(escrows, newest.get("cluster_id"), get_passport(newest), proofs)
     if best is None:
         return EscrowCheck(None, [*warnings, *_report_new_keys(newest, previous)])
     escrow, fit = best
@@ -53,6 +63,18 @@ def check_escrow(stores: Sequence[Store], newest: Manifest, previous: Manifest |
 
 def _collect(store: Store, now: datetime, escrows: list[Escrow]) -> None:
     escrows += list_escrows(store, now)
+
+
+def _read_evidence(stores: Sequence[Store]) -> list[Trial]:
+    """A store that does not answer in time may hide a failure, so nothing is then proven."""
+    trials: list[Trial] = []
+
+    def collect() -> None:
+        for store in stores:
+            trials.extend(read_trials(store, copies=[]))
+
+    problem = run_within(collect, _SECONDS)
+    return [] if problem else trials
 
 
 def _report_new_keys(newest: Manifest, previous: Manifest | None) -> list[str]:

@@ -167,7 +167,7 @@ def run_job(
             name = str(config.get("name") or "")
             _write_metrics(report, _load_previous_state(config), [], path, now(), name, _read_valid_rpo(config))
         return report
-    run = _Run(settings, environ, started, report, client, monotonic, site)
+    run = _Run(settings, environ, started, report, client, now, monotonic, site)
     if check:
         run.attempt(check=True)
         report.duration = round(monotonic() - start_time, 3)
@@ -202,6 +202,7 @@ class _Run:
         started: datetime,
         report: Report,
         client: Callable[[Connection], VaultClient],
+        now: Callable[[], datetime],
         monotonic: Callable[[], float],
         site: Site | None,
     ) -> None:
@@ -212,7 +213,7 @@ class _Run:
         self.started = started
         self.report = report
         self.client = client
-        self.monotonic = monotonic
+        self.now, self.monotonic = now, monotonic
         self.download_start = 0.0
         self.state = State()
         self.state_error: NewerFormatError | None = None
@@ -283,11 +284,13 @@ class _Run:
                 self._set_result(None)
                 return
             self.download_start = self.monotonic() if self.settings.rpo else 0.0
+            # A slow store or login can delay the request, and the snapshot has the writes until then.
+            requested_at = self.now()
             with explaining_denials(client):
                 snapshot = take.store_snapshot(
                     source,
                     self.uploads,
-                    self.started,
+                    requested_at,
                     self.settings.first_byte_timeout,
                     partial(self._build_manifest, source),
                     self.state.read_back_is_due(self.settings.read_back_every),
@@ -304,7 +307,7 @@ class _Run:
                 if self.report.ok:
                     own_names = set(self.state.own_snapshots[upload.label])
                     forget = partial(self._forget, upload.label)
-                    upload.maintain(partial(upload.prune, self.started, self.line, own_names, forget, newest))
+                    upload.maintain(partial(upload.prune, requested_at, self.line, own_names, forget, newest))
                 upload.maintain(partial(upload.report_generations, self.line, newest))
         self._check_escrow(snapshot.manifest, previous)
         self._check_kit(snapshot.manifest)
@@ -376,7 +379,8 @@ class _Run:
         failed = [upload.destination for upload in self.uploads if upload.problem]
         reachable = [destination for destination in self.settings.destinations if destination not in failed]
         stores = [destination.escrow_store for destination in reachable if destination.escrow_store]
-        found = check_escrow(stores, newest or {}, previous, self.started)
+        evidence = [destination.store for destination in reachable]
+        found = check_escrow(stores, newest or {}, previous, self.started, evidence)
         self.report.escrow_outdated = found.is_outdated
         self.report.warnings += found.warnings
 

@@ -23,6 +23,8 @@ from ..vault.environment import SOURCES, read_option
 from .retention import Retention
 from .schedule import read_rpo
 
+LOG_KEEP_DAYS = 2
+
 _NUMERIC_OPTIONS = {
     "first_byte_timeout": (600.0, 0.0),
     "max_key_loss_percent": (50.0, 0.0),
@@ -57,6 +59,7 @@ class Destination:
         retention: retention rules. If None, no snapshot is deleted.
         interval: seconds between two copies. With 0, the store gets a copy in every run.
         escrow_store: the store's folder for escrow snapshots.
+        log_days: days for which the store keeps an archived log, or 0.
     """
 
     store: Store
@@ -64,6 +67,7 @@ class Destination:
     retention: Retention | None = None
     interval: float = 0
     escrow_store: Store | None = None
+    log_days: float = 0
 
 
 @dataclass(frozen=True)
@@ -126,7 +130,7 @@ class Settings:
         return cls(
             vault=vault,
             connection=Connection.from_options(vault),
-            destinations=_parse_destinations(config.get("destinations")),
+            destinations=_parse_destinations(config.get("destinations"), _read_log_days(config.get("raft_log"))),
             state_directory=Path(config["state_directory"]),
             metrics_file=cls.metrics_path(config),
             only_on_leader=bool(config.get("only_on_leader")),
@@ -156,7 +160,13 @@ def _read_number(config: Mapping[str, Any], name: str) -> Any:
     return value
 
 
-def _parse_destinations(value: object) -> list[Destination]:
+def _read_log_days(section: object) -> float:
+    """The service of the log reports an invalid section, which must not stop the snapshots."""
+    days = section.get("keep_days", LOG_KEEP_DAYS) if isinstance(section, dict) else 0
+    return days if isinstance(days, (int, float)) else LOG_KEEP_DAYS
+
+
+def _parse_destinations(value: object, log_days: float) -> list[Destination]:
     entries = parse_stores(value, "destinations")
     if not entries:
         raise ConfigError("The configuration has no destination. Add a URL or a path to the destinations option.")
@@ -173,6 +183,7 @@ def _parse_destinations(value: object) -> list[Destination]:
                 retention=Retention.from_options(rule) if rule else None,
                 interval=hours * 3600,
                 escrow_store=open_store(locate_escrow(options)),
+                log_days=log_days if options.get("log_key") else 0,
             )
         )
     intervals = [destination.interval for destination in destinations]

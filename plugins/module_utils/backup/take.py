@@ -301,6 +301,7 @@ class Upload:
                     expired = select_expired(
                         self.store, self.entries, now, rule, line, own_names, self._warn_skipped, newest
                     )
+                    expired = self._spare_bases(expired, now)
                     self._warn_orphans(now, rule.max_age_days, expired)
                     if forget:
                         forget({entry.name for entry in expired})
@@ -310,6 +311,16 @@ class Upload:
         except FileError as error:
             self.prune_problem = str(error)
             self.warnings.append(f"Cannot delete old snapshots from {self.label}: {error}")
+
+    def _spare_bases(self, expired: list[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
+        if not expired or not self.destination.log_days:
+            return expired
+        from .log_retention import list_needed_snapshots  # noqa: PLC0415 - the agent for pods lacks this file
+
+        since = now - timedelta(days=self.destination.log_days)
+        stored = {entry.name for entry in self.entries if entry.has_manifest}
+        needed = list_needed_snapshots(self.store, stored, since.timestamp(), now.timestamp())
+        return [entry for entry in expired if entry.name not in needed]
 
     def report_generations(self, line: Line, newest: Collection[str] = ()) -> None:
         """Warn about retained snapshots that need previous keys. For `newest`, see `select_expired`."""

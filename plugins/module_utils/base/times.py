@@ -18,6 +18,9 @@ from .untrusted import MAX_TIME, DataError
 if TYPE_CHECKING:
     from datetime import datetime
 
+CLOCK_TOLERANCE = 10
+"""Seconds by which the clocks that label one Raft log may differ."""
+
 _RFC_3339 = r"(?a)(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)(\.\d+)?(Z|[+-]\d\d:\d\d)"
 
 

@@ -10,10 +10,11 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
 
-from ..base.errors import CustodesError, MixedClustersError
+from ..base.errors import CustodesError, MixedClustersError, SnapshotError
+from ..base.times import format_time
 from ..snapshot.manifest import read_manifest, verify
 from ..stores.base import Store
-from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals
+from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals, is_same_line, read_sample
 from .copies import Copy
 from .fetch import FetchResult, fetch
 from .tampering import Fetch, fetch_despite_tampering
@@ -62,7 +63,12 @@ def describe_replays(*snapshots: FetchResult) -> list[str]:
 
 
 def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:
-    """Return the snapshot. Raises MixedClustersError if only its age sets it apart from one of another cluster."""
+    """Return the snapshot.
+
+    Raises:
+        MixedClustersError: only its age sets it apart from one of another cluster.
+        SnapshotError: a recovery has replaced its history.
+    """
     if not found.alternatives:
         return found
     chosen = Seen.of(found.copy, {**(found.manifest or {}), "passport": found.to_dict()["passport"]})
@@ -74,9 +80,23 @@ def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:
             f"Cannot choose a snapshot: {describe_rivals(chosen, rival)} Request the right one by its name or path "
             f"(in a recovery: vault_recovery_snapshot). {advise(chosen.identity, rival.identity)}"
         )
+    _refuse_abandoned(found)
     found.warnings += neighbors.describe_predecessor()
     found.alternatives = [copy for copy in found.alternatives if not neighbors.line.is_named_like_copy(copy.entry.name)]
     return found
+
+
+def _refuse_abandoned(found: FetchResult) -> None:
+    for newer in read_sample(_list_rejected(found), 1):
+        restored_at = newer.identity.restored_at
+        is_damaged = not newer.manifest.get("flagged") and newer.copy.entry.name != found.copy.entry.name
+        is_own = is_same_line(found.manifest or {}, newer.manifest)
+        if is_damaged and is_own and found.moment.timestamp() < restored_at:
+            raise SnapshotError(
+                f"Cannot choose a snapshot: {newer.copy.entry.name} is not usable, and {found.title} is from before "
+                f"the recovery at {format_time(restored_at)}, so it may have writes that the recovery has undone. "
+                "The cluster was not changed. Request a snapshot by name, or a time before that recovery."
+            )
 
 
 def _list_rejected(found: FetchResult) -> list[Copy]:

@@ -14,7 +14,7 @@ from itertools import islice
 
 from ..base.errors import CustodesError, FileError, InvalidResponseError, ManifestError, RefusedError, StoreError
 from ..base.text import escape_line
-from ..base.times import parse_timestamp
+from ..base.times import CLOCK_TOLERANCE, parse_timestamp
 from ..base.untrusted import DataError
 from ..snapshot.archive import SnapshotReader
 from ..snapshot.manifest import Manifest, is_manifest
@@ -297,7 +297,7 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
     """
     sorted_copies = [copy for copy in copies if copy.entry.has_manifest or not verified_only]
     sorted_copies.sort(key=order, reverse=True)
-    future = [copy for copy in sorted_copies if copy.entry.taken_at > now + MAX_CLOCK_SKEW]
+    future = [copy for copy in sorted_copies if copy.entry.taken_at > now + timedelta(seconds=CLOCK_TOLERANCE)]
     past = [copy for copy in sorted_copies[len(future) :] if copy.entry.taken_at != UNKNOWN_TIME]
     if not future or not past:
         return sorted_copies

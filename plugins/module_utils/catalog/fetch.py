@@ -15,10 +15,11 @@ from typing import IO
 
 from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
 from ..base.files import explain, new_file, write_json
-from ..base.times import parse_datetime
+from ..base.times import CLOCK_TOLERANCE, format_time, parse_datetime
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.chosen import ChosenSnapshot, Replay, RestoreTest, describe_content
 from ..snapshot.compression import unwrap
+from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest, check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
 from ..snapshot.names import SUFFIX, UNKNOWN_TIME, format_taken_at, get_local_name, is_snapshot_name, taken_at
 from ..stores.base import Store, StoredSnapshot, is_valid_name, limit_size
@@ -28,6 +29,7 @@ from .copies import (
     MAX_COMPARED,
     Copy,
     affects_one_item,
+    date_by_header,
     describe_ignored,
     flag_if_misdated,
     get_time,
@@ -38,9 +40,7 @@ from .copies import (
 )
 from .generations import describe_later_rekey
 from .inventory import MAX_HEADERS, Inventory, get_likely_time, take_inventory
-from .request import LATEST as LATEST  # noqa: PLC0414
-from .request import PREVIOUS, Kind, Request
-from .request import parse_cutoff as parse_cutoff  # noqa: PLC0414
+from .request import LATEST, PREVIOUS, Kind, Request, parse_cutoff
 from .restore_tests import describe_damage, read_restore_test
 
 _MAX_REJECTED = 100
@@ -131,6 +131,7 @@ class FetchResult:
         tampering: warning that the copy is an earlier version of a deleted or overwritten snapshot.
         replay, base: set if `path`, `manifest` and `info` describe the copy together with its archived Raft log.
         log_notes: the items of `warnings` that are about that log.
+        keys: the keys after a replay in check mode, which keeps no file.
     """
 
     copy: Copy
@@ -151,6 +152,7 @@ class FetchResult:
     replay: Replay | None = None
     base: FetchResult | None = None
     log_notes: list[str] = field(default_factory=list)
+    keys: Keys | None = None
 
     @property
     def moment(self) -> datetime:
@@ -269,6 +271,8 @@ def _choose(
         chosen = _select_by_age(inventory, request, now)
 
     def load_copy(copy: Copy, manifest: Manifest | None) -> FetchResult:
+        if cutoff and manifest:
+            _check_written_before(copy, manifest, cutoff)
         fetched = load(copy, manifest)
         fetched.unreachable = inventory.unreachable
         fetched.warnings = _get_copy_warnings(fetched, expects_manifest=True)
@@ -507,6 +511,18 @@ def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[
         )
         return [warning]
     return []
+
+
+def _check_written_before(copy: Copy, manifest: Manifest, cutoff: datetime) -> None:
+    """Reject a snapshot that the server wrote after the requested time. The date of a backup can be earlier."""
+    if manifest.get("escrow_of") or "age" in manifest:
+        return
+    written_at = date_by_header(copy.store, copy.entry).taken_at
+    delay = (written_at - copy.entry.taken_at).total_seconds()
+    # A listing shows the date of the backup, and a request for exactly that date means this snapshot.
+    is_meant = cutoff == copy.entry.taken_at and delay <= CLOCK_TOLERANCE
+    if written_at > cutoff and not is_meant:
+        raise _RejectedError(f"the server wrote it at {format_time(written_at.timestamp())}, after the requested time")
 
 
 def _check_index(manifest: Manifest | None, info: SnapshotInfo) -> None:

@@ -9,6 +9,7 @@ predecessors. docs/reference/snapshot-stores.md has the rules as a table.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -43,6 +44,7 @@ class Identity:
     Attributes:
         name: the cluster's name, as it appears in a file name.
         nodes: the Raft ID and the address of each node.
+        machine: how the backup has reached the leader: its URL, and for a loopback URL also the host.
         job: the file name without its time. It replaces `name` for the snapshots of other tools.
         since, restored_at, former_names, copies: see docs/reference/snapshot-manifest.md.
     """
@@ -61,6 +63,7 @@ class Identity:
     index: int = 0
     former_names: tuple[str, ...] = ()
     copies: tuple[str, ...] = ()
+    machine: str = ""
 
     @property
     def began_at(self) -> int:
@@ -91,7 +94,14 @@ def identify(manifest: Manifest) -> Identity:
         index=manifest.get("index") or 0,
         former_names=tuple(sanitize(manifest.get("former_names"), [str])),
         copies=tuple(sanitize(manifest.get("copies"), [str])),
+        machine=_name_machine(manifest),
     )
+
+
+def _name_machine(manifest: Manifest) -> str:
+    url = manifest.get("node") or ""
+    is_loopback = re.search(r"//(?:127\.|localhost\b|\[::1\])", url)
+    return f"{url} {(manifest.get('taken_by') or {}).get('host')}" if is_loopback else url
 
 
 def _get_name_in_file(snapshot: str) -> str | None:
@@ -124,7 +134,10 @@ def relate(one: Identity, other: Identity) -> Relation:
     may_be_stale = is_generated(one.name) and is_generated(other.name) and not has_other_nodes
     if _differ(one.name, other.name) and not may_be_stale:
         is_confirmed = one.name in other.former_names or other.name in one.former_names
-        return Relation.CHANGED if shares_node or is_confirmed else Relation.COPY
+        # The disk of a single node also starts on another machine, and keeps the ID and the address of the original.
+        is_disk_copy = len(one.nodes | other.nodes) == 1 and _differ(one.machine, other.machine)
+        is_renamed = shares_node and not is_disk_copy
+        return Relation.CHANGED if is_renamed or is_confirmed else Relation.COPY
     if not has_other_nodes:
         return Relation.SAME
     has_names = one.name and other.name

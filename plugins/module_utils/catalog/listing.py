@@ -58,7 +58,7 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
                 raise
     newest = newest or [copy for copy in inventory.foreign if copy.entry.taken_at != UNKNOWN_TIME]
     latest = next(map(_describe, sort_newest_first(newest, now, verified_only=False)), None)
-    periods, changes, log_lines = _list_logs(stores, inventory, events)
+    periods, changes, log_lines = _list_logs(stores, inventory, events, now)
     return {
         "periods": periods,
         "events": changes,
@@ -160,18 +160,18 @@ def _describe(copy: Copy) -> dict[str, Any]:
 
 
 def _list_logs(
-    stores: Sequence[Store], inventory: Inventory, events: str | None
+    stores: Sequence[Store], inventory: Inventory, events: str | None, now: datetime
 ) -> tuple[list[Any], list[Any], list[str]]:
     """Return the periods, the events, and the lines for the table."""
     try:
-        from ..raft_log.listing import LogListing, parse_span  # noqa: PLC0415 - the agent for pods lacks this package
+        from .log_listing import LogListing, parse_span  # noqa: PLC0415 - the agent for pods lacks this file
     except ImportError:
         return [], [], [f"This agent cannot list the archived log in {label}." for label in inventory.with_log]
     log = LogListing(parse_span(events) if events else None)
     for store in (store for store in stores if store.label in inventory.with_log):
         try:
             with isolate_store(store):
-                log.add(store, {copy.entry.name for copy in inventory.own if copy.store is store})
+                log.add(store, {copy.entry.name for copy in inventory.own if copy.store is store}, now.timestamp())
         except FileError as error:
             log.lines.append(f"The archived log was not listed completely. {error}")
     return log.periods, log.events, [*log.format()]

@@ -1,47 +1,61 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the archived Raft logs that reach beyond a chosen snapshot, and the snapshots that they continue."""
+"""Read the archived logs that the timeline offers for a chosen snapshot, and find out how far each one reaches."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import islice
 from typing import NamedTuple
 
 from ..base.errors import FileError
 from ..raft_log.archive import Archive, open_archive
+from ..raft_log.entries import DELETE, PUT, UnknownOperationError
 from ..raft_log.reading import Reading
+from ..raft_log.segments import ArchiveError
+from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest
+from ..snapshot.passport import KEY_ENTRIES
 from ..stores.base import Store
+from . import timeline
 from .clusters import is_same_line
 from .copies import Copy, isolate_store
 from .fetch import FetchResult
+from .lineage import Relation, identify, relate
+from .log_chains import StoredChains
+from .timeline import KeyChange, Reach, Role, Snapshot, Start
 
-_MAX_BASES = 3
-_SNAPSHOT_SECONDS = 10
-"""A snapshot is dated at its request, so it can contain writes that are a few seconds later."""
+_MAX_NEIGHBORS = 10
 
 
 class Offer(NamedTuple):
-    """A snapshot with its log, which was read once. `last_index` is that of the last usable entry."""
+    """A snapshot with its log, which was read once."""
 
     base: Copy
-    sha256: str
+    start: Start
     archive: Archive
     reading: Reading
-    last_index: int
+    reach: Reach
+    key_changes: list[KeyChange]
 
     @property
     def store(self) -> str:
         return self.archive.segments.store.label
 
+    def limit(self, keys: Keys, opens: Callable[[Keys], bool]) -> Reach:
+        """Return how far the states are ones that the operator opens. `keys` are those of the base."""
+
+        def opens_after(changes: Sequence[KeyChange]) -> bool:
+            return opens(keys.with_values({change.name: change.value for change in changes}))
+
+        return timeline.limit_by_keys(self.reach, self.key_changes, opens_after)
+
 
 def list_offers(
-    found: FetchResult, stores: Sequence[Store], until: float | None, warn: Callable[[str], None]
+    found: FetchResult, stores: Sequence[Store], until: float, now: float, warn: Callable[[str], None]
 ) -> list[Offer]:
-    """Return the offers, the one that reaches furthest first. The caller must refuse unauthenticated ones."""
+    """Return the offers, the best one first. The caller must refuse unauthenticated ones."""
     unreachable = {one["store"] for one in found.unreachable}
     offers = []
     for store in stores:
@@ -50,14 +64,15 @@ def list_offers(
             continue
         try:
             with isolate_store(store):
-                own = list(_Search(found, archive, until).run())
+                own = list(_search(found, archive.with_hidden(), until, now))
         except FileError as error:
             warn(f"Skipped the archived log in {store.label}, which may have later writes. {error}")
             continue
         if not own and archive.is_authenticated:
             warn(f"No archived log in {store.label} continues {found.copy.entry.name}.")
         offers += own
-    return sorted(offers, key=lambda one: (one.reading.complete_until, one.archive.is_authenticated), reverse=True)
+    offers.sort(key=lambda offer: not offer.archive.is_authenticated)
+    return [offers[number] for number in timeline.choose([(one.start, one.reach) for one in offers], until)]
 
 
 def _is_in_use(archive: Archive) -> bool:
@@ -67,60 +82,81 @@ def _is_in_use(archive: Archive) -> bool:
     return False
 
 
-class _Search:
-    """The search in one archive."""
-
-    def __init__(self, found: FetchResult, archive: Archive, until: float | None) -> None:
-        self._found, self._archive, self._until = found, archive, until
-        self._manifest = found.manifest or Manifest()
-        if found.info:
-            self._manifest = {**self._manifest, "sha256": found.info.sha256, "index": found.info.index}
-        self._index = self._manifest.get("index") or 0
-        self._taken_at = found.copy.entry.taken_at.timestamp()
-
-    def run(self) -> Iterator[Offer]:
-        """Yield the offers. Of two with the same end, the first is the better one."""
-        own = self._read(self._found.copy, self._manifest)
-        may_be_too_new = self._until is not None and self._until - self._taken_at < _SNAPSHOT_SECONDS
-        if own is None or may_be_too_new:
-            yield from islice(self._iter_older(), 1)
-        if own:
-            yield own
-        yield from islice(self._iter_flagged(), 1)
-
-    def _iter_older(self) -> Iterator[Offer]:
-        """The log of an older snapshot will do if it passes the chosen one. That of an abandoned history does not."""
-        older = [copy for copy in self._found.alternatives if copy.entry.taken_at.timestamp() < self._taken_at]
-        for copy, manifest in islice(self._iter_own(older), _MAX_BASES):
-            if not manifest.get("flagged") and (offer := self._read(copy, manifest)):
-                end = offer.reading.complete_until
-                is_ancestor = (manifest.get("index") or 0) <= self._index
-                has_passed = end >= self._taken_at and offer.last_index >= self._index
-                if is_ancestor and (has_passed or end == self._until):
-                    yield offer
-
-    def _iter_flagged(self) -> Iterator[Offer]:
-        """A lower Raft index shows a newer history. After a loss of keys, only a request by time follows the log."""
-        store, listing = self._found.copy.store, self._found.copy.listing
-        rejected = {one["name"] for one in self._found.rejected}
-        newer = [Copy(store, entry) for entry in listing if entry.name in rejected]
-        for copy, manifest in self._iter_own(newer):
-            is_wanted = self._until is not None or (manifest.get("index") or 0) < self._index
-            if manifest.get("flagged") and is_wanted and (offer := self._read(copy, manifest)):
-                yield offer
-
-    def _iter_own(self, copies: Sequence[Copy]) -> Iterator[tuple[Copy, Manifest]]:
-        for copy in copies:
-            with suppress(FileError):
-                manifest = copy.manifest()
-                has_same_seal = self._found.seal_type in (None, (manifest or {}).get("seal_type"))
-                if manifest and has_same_seal and is_same_line(self._manifest, manifest):
-                    yield copy, manifest
-
-    def _read(self, copy: Copy, manifest: Manifest) -> Offer | None:
-        sha256 = manifest.get("sha256") or ""
-        reading = self._archive.read_after(sha256, self._until)
+def _search(found: FetchResult, archive: Archive, until: float, now: float) -> Iterator[Offer]:
+    chosen = describe_chosen(found)
+    chains = StoredChains(archive, archive.list_authentic_chains(), (), now)
+    copies = {**list_flagged(found), **_read_line(found, _list_neighbors(found, chains, until))}
+    has_earlier = False
+    for start in chains.timeline.list_starts(chosen, list(copies), until):
+        if has_earlier and start.role is Role.EARLIER:
+            continue
+        try:
+            reading = archive.read_after(start.snapshot.sha256, until, chains.timeline.find_horizon(start.chain))
+        except ArchiveError:
+            if start.role is not Role.EARLIER:
+                raise
+            continue
         if reading is None:
-            return None
-        last_index = max((entry.index for entry in reading), default=manifest.get("index") or 0)
-        return Offer(copy, sha256, self._archive, reading, last_index)
+            continue
+        reach, key_changes = _measure(reading, start.snapshot.raft_index)
+        if timeline.is_enough(start, reach, chosen, until):
+            has_earlier = start.snapshot.is_certainly_before(until)
+            yield Offer(copies.get(start.snapshot, found.copy), start, archive, reading, reach, key_changes)
+
+
+def _list_neighbors(found: FetchResult, chains: StoredChains, until: float) -> list[Copy]:
+    """Return the snapshots before the chosen one if they can matter, and the last snapshot of each later chain."""
+    chosen = describe_chosen(found)
+    own = chains.timeline.find_chain(chosen)
+    others = [copy for copy in found.alternatives if copy.entry.name != chosen.name]
+    later_times = {chain.bases[-1].time for chain in chains.timeline.list_later(own) if chain.bases} if own else set()
+    later = [copy for copy in others if copy.entry.taken_at.timestamp() in later_times]
+    return later + others[:_MAX_NEIGHBORS] if chains.timeline.needs_earlier(chosen, until) else later
+
+
+def describe_chosen(found: FetchResult) -> Snapshot:
+    """Return the chosen snapshot for the timeline."""
+    snapshot = _describe(found.copy, found.manifest or {})
+    if found.info is None:
+        return snapshot
+    return snapshot._replace(sha256=found.info.sha256, raft_index=found.info.index)
+
+
+def list_flagged(found: FetchResult) -> dict[Snapshot, Copy]:
+    """Return the snapshots of the same line that the choice has passed over because their backup flagged them."""
+    store, rejected = found.copy.store, {one["name"] for one in found.rejected}
+    newer = [Copy(store, entry) for entry in found.copy.listing if entry.has_manifest and entry.name in rejected]
+    return {snapshot: copy for snapshot, copy in _read_line(found, newer).items() if snapshot.is_flagged}
+
+
+def _read_line(found: FetchResult, copies: Iterable[Copy]) -> dict[Snapshot, Copy]:
+    own = found.manifest or Manifest()
+    line: dict[Snapshot, Copy] = {}
+    for copy in copies:
+        manifest = Manifest()
+        with suppress(FileError):
+            manifest = copy.manifest() or manifest
+        is_original = manifest.get("name") == copy.entry.name
+        has_same_seal = found.seal_type in (None, manifest.get("seal_type"))
+        if is_original and has_same_seal and is_same_line(own, manifest):
+            has_same_nodes = relate(identify(own), identify(manifest)) is Relation.SAME
+            line.setdefault(_describe(copy, manifest)._replace(has_same_nodes=has_same_nodes), copy)
+    return line
+
+
+def _describe(copy: Copy, manifest: Manifest) -> Snapshot:
+    sha256, index = manifest.get("sha256") or "", manifest.get("index") or 0
+    return Snapshot(copy.entry.name, sha256, index, copy.entry.taken_at.timestamp(), bool(manifest.get("flagged")))
+
+
+def _measure(reading: Reading, index: int) -> tuple[Reach, list[KeyChange]]:
+    changes = []
+    for entry in reading:
+        if b"core/" in entry.data:
+            # The replay reports an entry that it does not know.
+            with suppress(UnknownOperationError):
+                for kind, name, value in entry.operations:
+                    if kind in (PUT, DELETE) and name in KEY_ENTRIES:
+                        changes.append(KeyChange(Reach(index, reading.complete_until), name, value))
+        index = entry.index
+    return Reach(index, reading.complete_until), changes

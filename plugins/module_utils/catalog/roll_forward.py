@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
@@ -20,17 +22,21 @@ from ..base.times import format_exact_time
 from ..raft_log.entries import Entry
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.chosen import Replay
+from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest, known_dependencies, manifest_path, read_manifest, verify
 from ..snapshot.names import SUFFIX, get_local_name
 from ..snapshot.passport import get_passport
 from ..stores.base import Store
-from .fetch import LATEST, FetchResult, fetch, parse_cutoff
-from .log_offers import Offer, list_offers
+from .fetch import FetchResult, fetch
+from .log_offers import Offer, describe_chosen, list_flagged, list_offers
+from .request import Kind, Request
 from .restore_tests import describe_damage
+from .timeline import Reach, find_unreached, find_upgrade, is_enough
 
 ACCEPT_VARIABLE = "vault_recovery_accept_unauthenticated_log"
 MAX_KEY_LOSS_PERCENT = 50.0
 """The default of the rule that flags a snapshot."""
+_NEW_ROOT_KEY = "The root key changes there, and no escrow snapshot is known to open the new one."
 _TABLES = {
     "audit_devices": (b"core/audit", b"core/local-audit"),
     "mounts": (b"core/mounts", b"core/local-mounts", b"core/auth", b"core/local-auth"),
@@ -47,6 +53,7 @@ class Goal:
         directory: the place for the result and its base. Without it, the result replaces the downloaded file.
         check: keep no file.
         repeats: an earlier replay of the same snapshot, whose result is wanted again.
+        opens: whether the operator can open a state. The replay stops before the first one that they cannot.
     """
 
     name: str
@@ -54,26 +61,53 @@ class Goal:
     check: bool = False
     accepts_unauthenticated: bool = False
     repeats: Replay | None = None
+    opens: Callable[[Keys], bool] | None = None
+
+    @property
+    def request(self) -> Request:
+        return Request.parse(self.name)
+
+    @property
+    def until(self) -> float:
+        return self.request.time.timestamp() if self.request.time else math.inf
 
 
 def roll_forward(found: FetchResult, stores: Sequence[Store], goal: Goal) -> FetchResult:
-    """Return the snapshot with as much of its log as the goal wants and the archives have."""
-    cutoff = parse_cutoff(goal.name)
-    until = cutoff.timestamp() if cutoff and cutoff.tzinfo else None
-    if goal.name != LATEST and until is None and not goal.repeats:
+    """Return the snapshot with as much of its log as the goal wants and the archives have.
+
+    Raises:
+        SnapshotError: the cluster had another history at the requested time.
+    """
+    if goal.request.kind not in (Kind.LATEST, Kind.TIME) and not goal.repeats:
         return found
     notes: list[str] = []
-    result = found
+    result, until, now = found, goal.until, time.time()
     with _note_failure("Cannot read the archived log", notes.append):
-        result = _reuse(found, goal) or _use_best(found, list_offers(found, stores, until, notes.append), goal, notes)
-    if until and result.replay and until - result.moment.timestamp() >= 1:
+        reused = _reuse(found, goal)
+        result = reused or _use_best(found, list_offers(found, stores, until, now, notes.append), goal, notes)
+    if goal.request.time:
+        _refuse_other_history(found, result, goal)
+    if goal.request.time and result.replay and until - result.moment.timestamp() >= 1:
         note = f"The usable log ends at {result.replay['recovered_to']}, before the requested time."
-        if until > datetime.now(timezone.utc).timestamp():
+        if until > now:
             note += " That time is in the future, so the replay includes every mistake. Check the time zone."
         notes.append(note)
     result.log_notes = [escape_line(note[:2000]) for note in dict.fromkeys(notes)]
     result.warnings = [*result.warnings, *result.log_notes]
     return result
+
+
+def _get_reach(found: FetchResult) -> Reach:
+    return Reach(describe_chosen(found).raft_index, found.moment.timestamp())
+
+
+def _refuse_other_history(found: FetchResult, result: FetchResult, goal: Goal) -> None:
+    if other := find_unreached(list_flagged(found), _get_reach(result), goal.until, has_log=bool(result.replay)):
+        raise SnapshotError(
+            f"Cannot choose the state at {goal.name}: the flagged snapshot {other.name} is from before that time, and "
+            f"{result.title} does not lead to it. The cluster was not changed. Request the flagged snapshot by name, "
+            f"or the time {format_exact_time(result.moment.timestamp())} for the earlier history."
+        )
 
 
 @contextmanager
@@ -117,6 +151,8 @@ def _predict(found: FetchResult, offer: Offer, goal: Goal, notes: list[str]) -> 
     directory = Path(make_temporary_directory("/var/tmp", "custodes-"))  # noqa: S108 - the new directory is private
     try:
         result = _use(found, offer, replace(goal, directory=directory), notes)
+        if result.replay:
+            result.keys = Keys.read_file(result.path)
     finally:
         discard_tree(directory)
     if result.base and result.path != result.base.path and goal.directory:
@@ -136,7 +172,7 @@ def _use(found: FetchResult, offer: Offer, goal: Goal, notes: list[str]) -> Fetc
     keeps_dest = False
     try:
         result = _replay(base, offer, dest, goal, notes)
-        if result.moment < found.moment:
+        if not is_enough(offer.start, _get_reach(result), describe_chosen(found), goal.until):
             notes.append(f"The snapshot {found.title} is newer than the end of that replay, and is used instead.")
             return found
         if not goal.directory and result.path != found.path:
@@ -186,17 +222,19 @@ def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, notes: list
     from ..raft_log.replay import Stop, replay  # noqa: PLC0415 - a Python without sqlite3 must still recover
 
     info = base.info
-    if info is None or info.sha256 != offer.sha256:
+    if info is None or info.sha256 != offer.start.snapshot.sha256:
         raise SnapshotError(f"{base.title} is not the snapshot that the log continues.")
-    last_index = goal.repeats["index"] if goal.repeats else offer.last_index
-    end, reasons = offer.reading.complete_until, [offer.reading.problem]
+    reach = offer.limit(Keys.read_file(base.path), goal.opens) if goal.opens else offer.reach
+    last_index = goal.repeats["index"] if goal.repeats else reach.raft_index
+    end, reasons = reach.time, [offer.reading.problem if reach == offer.reach else _NEW_ROOT_KEY]
     outdated: dict[str, int] = {}
     path, earlier = base.path, None
     if last_index > info.index:
         with suppress(CustodesError, OSError):
             earlier = verify(dest)
         entries = _watch_tables(takewhile(lambda entry: entry.index <= last_index, offer.reading), outdated)
-        replayed = replay(base.path, info.sha256, entries, dest, MAX_KEY_LOSS_PERCENT if goal.name == LATEST else None)
+        max_loss = MAX_KEY_LOSS_PERCENT if goal.request.kind is Kind.LATEST else None
+        replayed = replay(base.path, info.sha256, entries, dest, max_loss)
         if replayed.stop is Stop.MASS_DELETION:
             reasons = [replayed.reason, f"To include it, request the time {format_exact_time(end)}."]
         elif replayed.stop is not Stop.END or offer.reading.problem:
@@ -204,7 +242,7 @@ def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, notes: list
         if any(reasons) and replayed.index < last_index:
             end = replayed.time
         path, info = dest, replayed.info
-    moment = max(datetime.fromtimestamp(end, timezone.utc), base.moment).isoformat(timespec="milliseconds")
+    moment = _date_result(base, offer, end)
     facts = _make_facts(base, info, offer, moment)
     manifest = base.manifest
     if path == dest:
@@ -219,6 +257,14 @@ def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, notes: list
     result = _describe(base, path, info, manifest, facts)
     result.changed = base.changed or (path == dest and earlier != info)
     return result
+
+
+def _date_result(base: FetchResult, offer: Offer, end: float) -> str:
+    """The date of the base counts only if the log has got that far, or has no time of its own."""
+    taken_at = base.moment.timestamp()
+    is_misdated = 0 < offer.reach.time < taken_at
+    moment = end if is_misdated else max(end, taken_at)
+    return datetime.fromtimestamp(moment, timezone.utc).isoformat(timespec="milliseconds")
 
 
 def _watch_tables(entries: Iterable[Entry], outdated: dict[str, int]) -> Iterator[Entry]:
@@ -241,7 +287,7 @@ def _make_facts(base: FetchResult, info: SnapshotInfo, offer: Offer, moment: str
         "authenticated": offer.archive.is_authenticated,
         "changes_seal": (before["seal_type"], before["key_id"]) != (after["seal_type"], after["key_id"]),
         "base_path": str(base.path),
-        "base_sha256": offer.sha256,
+        "base_sha256": offer.start.snapshot.sha256,
     }
 
 
@@ -251,6 +297,8 @@ def _update_manifest(base: FetchResult, info: SnapshotInfo, facts: Replay, outda
     manifest.update({"key_counts": info.key_counts, "passport": info.passport})
     if facts["changes_seal"]:
         manifest.update({"seal_type": info.passport["seal_type"], "seal_key_id": None})
+    if version := find_upgrade(get_passport(base.to_dict())["versions"], info.passport["versions"]):
+        manifest["vault_version"] = version + "".join((manifest.get("vault_version") or "").partition("+")[1:])
     if outdated:
         dependencies = known_dependencies(manifest)
         dependencies["unreadable"].update(dict.fromkeys(outdated, "They have changed in the replayed log."))

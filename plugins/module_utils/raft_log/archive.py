@@ -7,13 +7,15 @@ from __future__ import annotations
 
 import math
 import os
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import groupby, islice
-from typing import Any, NamedTuple
+from typing import Any
 
 from ..base.text import escape_line
+from ..snapshot.names import cluster_in_name, format_cluster
 from ..stores.base import Store
+from ..vault.cluster_name import is_generated
 from .chain import Chain, Member, Proof
 from .reading import Reading
 from .segments import DISTRUST, HOUR, MARK_LENGTH, PROOF, SNAPSHOT, ArchiveError, Position, Segment, Segments
@@ -25,13 +27,10 @@ class UnauthenticatedError(ArchiveError):
     """The store has no log_key, and the operator has not accepted an unauthenticated log."""
 
 
-class Period(NamedTuple):
-    """A time in which no segment is missing, with its snapshots in order. Only a replay finds damaged content."""
-
-    start: float
-    end: float
-    notes: list[Segment]
-    distrust: str
+def name_owner(cluster_name: str | None) -> str:
+    """Return the owner of a cluster's chains. The nodes of one cluster can report different generated names."""
+    name = format_cluster(cluster_name or "")
+    return "vault" if is_generated(name) or not name else name
 
 
 def open_archive(store: Store, *, accept_unauthenticated: bool = False) -> Archive:
@@ -58,43 +57,48 @@ class Archive:
         chain.name_snapshot(snapshot)
         return chain
 
-    def read_head(self) -> Chain | None:
-        """Return the newest chain, for its status or to continue it, or None. This takes about five requests."""
-        notes = next(iter(self._list_chains()), None)
+    def read_head(self, owner: str | None = None) -> Chain | None:
+        """Return the newest chain of an owner, or of any, for its status or to continue it. None if there is none."""
+        own = (notes for notes in self.list_chains() if owner is None or self.read_owner(notes) == owner)
+        notes = next(own, None)
         if not notes:
             return None
-        for segment in islice(self._iter_backward(notes[0].chain), _MAX_DAMAGED_HEADS):
+        for segment in islice(self.iter_backward(notes[0].chain, notes[0].time), _MAX_DAMAGED_HEADS):
             try:
                 header = self.segments.read(segment)[0]
             except ArchiveError:
                 continue
             chain = Chain(self.segments, segment.chain, segment.end, header["term"], segment.time, header["rpo"])
             chain.details = header["details"]
-            chain.distrust = self._read_distrust(notes)
+            chain.distrust = self.read_distrust(notes)
             chain.snapshot_index = _get_last_index(notes, SNAPSHOT)
-            for note in _select(notes, PROOF)[-1:]:
+            for note in select(notes, PROOF)[-1:]:
                 with suppress(ArchiveError):
                     chain.proof = Proof(note.time, note.start.raft_index, self.segments.read(note)[0]["version"])
             return chain
         return None
 
-    def read_after(self, sha256: str, until: float | None = None) -> Reading | None:
+    def with_hidden(self) -> Archive:
+        """Return the archive with the versions that an object lock has kept from a thief of the store's key."""
+        return Archive(Segments(self.segments.store, with_hidden=True), self._may_read)
+
+    def read_after(self, sha256: str, until: float | None = None, horizon: float = math.inf) -> Reading | None:
         """Return the entries after a snapshot, up to and including a time, or None if no chain names the snapshot.
 
-        Raises UnauthenticatedError if a chain names it, but may not be read.
+        Raises UnauthenticatedError if a chain names it, but may not be read. For `horizon`, see `Reading`.
         """
-        # An object lock keeps the versions that a thief of the store's key has deleted or overwritten.
-        archive = Archive(Segments(self.segments.store, with_hidden=True), self._may_read)
-        return archive._find(sha256, math.inf if until is None else until)
+        archive = self.with_hidden()
+        for notes in archive.list_authentic_chains():
+            for note in select(notes, SNAPSHOT):
+                if sha256.startswith(note.start.mark) and archive.read_member(note).sha256 == sha256:
+                    return archive._read(note, notes, math.inf if until is None else until, horizon)  # noqa: SLF001
+        return None
 
-    def _find(self, sha256: str, until: float) -> Reading | None:
-        chains = self._list_chains()
-        if self.segments.foreign and not chains:
-            raise ArchiveError(f"The log_key does not authenticate the archived log in {self.segments.store.label}.")
-        for notes in chains:
-            for note in _select(notes, SNAPSHOT):
-                if sha256.startswith(note.start.mark) and self.read_member(note).sha256 == sha256:
-                    return self._read(note, notes, until)
+    def read_owner(self, notes: Sequence[Segment]) -> str | None:
+        """Return the owner of a chain, which is the cluster in the name of its first readable snapshot, or None."""
+        for note in sorted(select(notes, SNAPSHOT), key=lambda note: note.start):
+            with suppress(ArchiveError):
+                return name_owner(cluster_in_name(self.read_member(note).name))
         return None
 
     def read_member(self, note: Segment) -> Member:
@@ -102,102 +106,52 @@ class Archive:
         header = self.segments.read(note)[0]
         return Member(header["name"], header["sha256"], note.start.raft_index, note.time)
 
-    def list_periods(self, snapshots: Container[str] | None = None) -> list[Period]:
-        """Return the recoverable periods, oldest first. This takes one request for each archived hour.
-
-        Args:
-            snapshots: the names of the snapshots that still exist. A period starts with one of them.
-        """
-        periods = []
-        for notes in self._list_chains():
-            distrust = self._read_distrust(notes)
-            limit = _get_last_index(notes, PROOF) if distrust else math.inf
-            listed = [one for one in self._iter_backward(notes[0].chain) if one.end.raft_index <= limit]
-            for first, last, end in _find_runs(listed):
-                bases = [note for note in _select(notes, SNAPSHOT) if first <= note.start.raft_index <= last]
-                while bases and not self._exists(bases[0], snapshots):
-                    del bases[0]
-                if bases and bases[0].time <= end:
-                    periods.append(Period(bases[0].time, end, bases, distrust))
-        return sorted(periods)
-
-    def prune(self, before: float, limit: int | None = None) -> int:
-        """Delete at most `limit` objects that no recovery to `before` or later needs. Return their number.
-
-        The log after the newest snapshot always stays. If the store refuses a deletion, the rest stays usable.
-        """
-        expired = list(islice(self._iter_expired(before), limit))
-        for segment in expired:
-            self.segments.store.delete_file(segment.name)
-        return len(expired)
-
-    def _iter_expired(self, before: float) -> Iterator[Segment]:
-        chains = self._list_chains()
-        for notes in reversed(chains):
-            chain = notes[0].chain
-            old = [note for note in _select(notes, SNAPSHOT) if note.time <= before]
-            is_over = notes is not chains[0] and next(self._iter_backward(chain), notes[0]).time < before
-            if is_over:
-                yield from self._iter_backward(chain)
-                yield from notes
-            elif old:
-                yield from old[:-1]
-                yield from (note for note in _select(notes, PROOF)[:-1] if note.time < before)
-                needed = min(old[-1].start.raft_index, old[-1].end.raft_index)
-                for hour in self.segments.list_hours(chain):
-                    if hour.number < old[-1].time // HOUR - 1:
-                        yield from (one for one in self.segments.list_hour(hour) if one.end.raft_index <= needed)
-
-    def _read(self, note: Segment, notes: Sequence[Segment], until: float) -> Reading:
+    def _read(self, note: Segment, notes: Sequence[Segment], until: float, horizon: float) -> Reading:
         label = self.segments.store.label
         if not self._may_read:
             raise UnauthenticatedError(f"Cannot authenticate the archived log in {label}: the store has no log_key.")
-        distrust = self._read_distrust(notes)
-        limit = _get_last_index(notes, PROOF) if distrust else math.inf
-        reason = f"The archived log in {label} is not trusted after its last proof: {distrust}"
-        return Reading(self.segments, note, until, (limit, reason))
+        reason = f"The archived log in {label} is not trusted after its last proof: {self.read_distrust(notes)}"
+        return Reading(self.segments, note, until, (find_trusted_index(notes), reason), horizon)
 
-    def _list_chains(self) -> list[list[Segment]]:
+    def list_chains(self) -> list[list[Segment]]:
         """Return the notes of each chain, newest chain first."""
         groups = groupby(self.segments.list_notes(), lambda note: note.chain)
         return [list(notes) for _chain, notes in groups][::-1]
 
-    def _iter_backward(self, chain: str) -> Iterator[Segment]:
-        for hour in reversed(self.segments.list_hours(chain)):
+    def list_authentic_chains(self) -> list[list[Segment]]:
+        """Return the result of `list_chains`. Raises ArchiveError if the store has a log, but for another key."""
+        chains = self.list_chains()
+        if self.segments.foreign and not chains:
+            raise ArchiveError(f"The log_key does not authenticate the archived log in {self.segments.store.label}.")
+        return chains
+
+    def iter_backward(self, chain: str, since: float) -> Iterator[Segment]:
+        """Yield the segments, newest first, back to the hour before a time. If there are none, yield the older ones."""
+        hours = self.segments.list_hours(chain, since - HOUR) or self.segments.list_hours(chain)
+        for hour in reversed(hours):
             # A deposed leader may still write empty segments at an old index.
             listed = self.segments.list_hour(hour)
             yield from sorted(listed, key=lambda one: (one.end.raft_index, one.time), reverse=True)
 
-    def _read_distrust(self, notes: Sequence[Segment]) -> str:
-        for note in _select(notes, DISTRUST):
+    def read_distrust(self, notes: Sequence[Segment]) -> str:
+        """Return the reason why the trust in a chain has ended, or ""."""
+        for note in select(notes, DISTRUST):
             try:
                 return escape_line(self.segments.read(note)[0]["reason"][:1000])
             except ArchiveError as error:
                 return str(error)
         return ""
 
-    def _exists(self, note: Segment, snapshots: Container[str] | None) -> bool:
-        try:
-            return snapshots is None or self.read_member(note).name in snapshots
-        except ArchiveError:
-            return False
 
-
-def _select(notes: Sequence[Segment], kind: str) -> list[Segment]:
+def select(notes: Sequence[Segment], kind: str) -> list[Segment]:
+    """Return the notes of one kind."""
     return [note for note in notes if note.kind == kind]
 
 
 def _get_last_index(notes: Sequence[Segment], kind: str) -> int:
-    return max((note.start.raft_index for note in _select(notes, kind)), default=0)
+    return max((note.start.raft_index for note in select(notes, kind)), default=0)
 
 
-def _find_runs(listed: Sequence[Segment]) -> list[tuple[int, int, float]]:
-    """Return the first index, the last index and the last time of each run of segments without a gap."""
-    runs: list[tuple[int, int, float]] = []
-    for segment in sorted(listed, key=lambda one: one.start):
-        first, last, time = segment.start.raft_index, segment.end.raft_index, segment.time
-        if runs and first <= runs[-1][1]:
-            first, known_last, known_time = runs.pop()
-            last, time = max((last, time), (known_last, known_time))
-        runs.append((first, last, time))
-    return runs
+def find_trusted_index(notes: Sequence[Segment]) -> float:
+    """Return the last index of a chain that may be replayed."""
+    return _get_last_index(notes, PROOF) if select(notes, DISTRUST) else math.inf

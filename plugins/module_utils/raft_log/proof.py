@@ -24,7 +24,7 @@ from ..net.deadline import start_in_thread
 from ..snapshot.archive import SnapshotInfo
 from .chain import Chain, Proof
 from .comparison import compare
-from .entries import COMMAND, Entry, RaftLogError
+from .entries import Entry, RaftLogError
 from .files import NodeLog
 from .segments import HOUR, ArchiveError
 from .shipper import SEGMENT_BYTES, Shipper
@@ -66,7 +66,7 @@ class _Spool:
             self._file.seek(self.size)
             self.size += self._file.write(marshal.dumps([tuple(entry) for entry in entries]))
             self.index = entries[-1].index
-            self.last_command = max([self.last_command, *(one.index for one in entries if one.kind == COMMAND)])
+            self.last_command = max([self.last_command, *(one.index for one in entries if one.is_command)])
 
     def read(self, after: int) -> Iterator[Entry]:
         self._file.seek(0)
@@ -121,7 +121,7 @@ class Prover:
                     raise RaftLogError(f"The log of this node does not cover the indexes {base.index} to {index}.")
                 if difference := compare(first, base.sha256, spool.read(base.index), later, self._directory):
                     raise DifferenceError(difference)
-                if not any(entry.kind == COMMAND and entry.index <= index for entry in spool.read(base.index)):
+                if not any(entry.is_command and entry.index <= index for entry in spool.read(base.index)):
                     return Outcome("idle")
                 proof = Proof(time.time(), index, version)
                 problems = [self._conclude(shipper, start, spool, proof) for shipper, start in starts.items()]
@@ -181,7 +181,7 @@ class DifferenceError(RaftLogError):
 def _read_back(start: Chain, entries: Iterable[Entry], index: int) -> None:
     """Raise ArchiveError unless the store has intact segments with these entries, up to an index."""
     segments = start.segments
-    hours = [hour for hour in segments.list_hours(start.name) if hour.number >= start.complete_until // HOUR - 1]
+    hours = segments.list_hours(start.name, start.complete_until - HOUR)
     listed = [segment for hour in hours for segment in segments.list_hour(hour)]
     listed.sort(key=lambda segment: segment.start, reverse=True)
     longest_by_end = {segment.end: segment for segment in listed}

@@ -9,17 +9,23 @@ both have the same position. Segments of different histories have no position in
 
 from __future__ import annotations
 
-from collections import deque
+import math
+from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future
+from contextlib import suppress
 from itertools import islice
 
 from ..base.errors import FileError
+from ..base.times import CLOCK_TOLERANCE, format_time
 from ..net.deadline import start_in_thread
 from .entries import Entry
 from .segments import HOUR, ArchiveError, Position, Segment, Segments
 
 _PARALLEL_DOWNLOADS = 8
+_MAX_WAITING = 10_000
+_MAX_HANDOVER_SECONDS = 60
+"""A deposed leader may call the cluster idle for a moment after its successor has written."""
 
 
 class Reading:
@@ -31,36 +37,67 @@ class Reading:
         archived_until: after a full iteration, the time of the newest segment that was listed.
     """
 
-    def __init__(self, segments: Segments, note: Segment, until: float, trusted: tuple[float, str]) -> None:
-        """`trusted` has the last index that may be replayed, and the reason for that limit."""
+    def __init__(
+        self, segments: Segments, note: Segment, until: float, trusted: tuple[float, str], horizon: float
+    ) -> None:
+        """`trusted` has the last index that may be replayed, and its reason. A time after `horizon` cannot be true."""
         self._segments, self._note, self._until, self._trusted = segments, note, until, trusted
+        self._horizon = horizon
+        self._began_at = note.time if note.time <= horizon else 0
         self.problem = ""
-        self.complete_until = self.archived_until = note.time
+        self.complete_until = self.archived_until = self._began_at
 
     def __iter__(self) -> Iterator[Entry]:
-        self.problem, self.complete_until = "", self._note.time
-        last_trusted, reason = self._trusted
+        self.problem, self.complete_until = "", self._began_at
         try:
-            for entry in self._follow():
-                if entry.index <= self._note.start.raft_index:
-                    continue
-                if entry.appended_at > self._until:
-                    self.complete_until = self._until
-                    return
-                if entry.index > last_trusted:
-                    self.problem = reason
-                    return
-                self._reach(entry.appended_at)
-                yield entry
+            yield from self._read_until()
         except FileError as error:
             if self.complete_until < self._until:
                 self.problem = str(error)
 
-    def _reach(self, time: float) -> None:
-        self.complete_until = max(self.complete_until, min(time, self._until))
+    def _read_until(self) -> Iterator[Entry]:
+        """An entry with a wrong time waits until a later entry or segment shows that it is early enough."""
+        last_trusted, reason = self._trusted
+        waiting: list[Entry] = []
+        for index, time, entry in self._follow():
+            if entry and index <= self._note.start.raft_index:
+                continue
+            is_past_request = self._until < time <= self._horizon
+            if is_past_request and not waiting:
+                self.complete_until = self._until
+                return
+            if is_past_request or len(waiting) > _MAX_WAITING:
+                break
+            if entry and index > last_trusted:
+                raise ArchiveError(reason)
+            is_early_enough = self._is_early_enough(time, follows_wrong_time=bool(waiting))
+            if entry:
+                waiting.append(entry)
+            if is_early_enough:
+                yield from waiting
+                waiting.clear()
+                if time <= self._horizon:
+                    self.complete_until = max(self.complete_until, time)
+        if waiting:
+            raise ArchiveError(
+                f"The entry {waiting[0].index} is dated {format_time(waiting[0].appended_at)}, which contradicts the "
+                "order of the log or the time of this machine. It may be after the requested time."
+            )
 
-    def _follow(self) -> Iterator[Entry]:
+    def _is_early_enough(self, time: float, *, follows_wrong_time: bool) -> bool:
+        if self._until == math.inf:
+            return True
+        if follows_wrong_time:
+            # While a clock is behind, the segments repeat their last time.
+            return self.complete_until < time <= self._until
+        return not time or self.complete_until - CLOCK_TOLERANCE <= time <= self._until
+
+    def _follow(self) -> Iterator[tuple[int, float, Entry | None]]:
+        """Yield the index and the time of each entry with that entry, and of each segment's end with None."""
         position, plan = self._plan()
+        by_start: dict[Position, list[Segment]] = defaultdict(list)
+        for segment in plan:
+            by_start[segment.start].append(segment)
         failure: FileError | None = None
         for segment, download in self._download(plan):
             if segment.start.raft_index > position.raft_index:
@@ -73,18 +110,46 @@ class Reading:
                     # Another node may have stored the same entries.
                     failure = error
                     continue
-                yield from (entry for entry, _after in entries if entry.index > position.raft_index)
+                if segment.start.raft_index >= self._note.end.raft_index:
+                    self._check_fork(segment, entries, by_start[segment.start])
+                for entry, _after in entries:
+                    if entry.index > position.raft_index:
+                        yield entry.index, entry.appended_at, entry
                 position, failure = segment.end, None
             if segment.end == position:
-                self._reach(segment.time)
+                yield position.raft_index, segment.time, None
         if any(segment.end.raft_index > position.raft_index for segment in plan):
             raise failure or self._missing(position.raft_index)
+
+    def _check_fork(
+        self, segment: Segment, entries: Sequence[tuple[Entry, Position]], siblings: Sequence[Segment]
+    ) -> None:
+        """Raise ArchiveError if a segment with the same start shows that a copy of the cluster has also written."""
+        marks = dict(after for _entry, after in entries)
+        for other in siblings:
+            if other.start == other.end:
+                has_forked = other.time > segment.time + _MAX_HANDOVER_SECONDS
+            elif other.end.raft_index in marks:
+                has_forked = marks[other.end.raft_index] != other.end.mark
+            else:
+                has_forked = self._lacks(other, segment.end)
+            if has_forked:
+                raise ArchiveError(
+                    f"Two clusters have continued the log in {self._segments.store.label} after the Raft index "
+                    f"{segment.start.raft_index}, and it does not show which of them is the copy."
+                )
+
+    def _lacks(self, longer: Segment, position: Position) -> bool:
+        """A writer replaces a damaged segment, which then shows nothing."""
+        with suppress(FileError):
+            return all(after != position for _entry, after in self._segments.read_entries(longer))
+        return False
 
     def _plan(self) -> tuple[Position, list[Segment]]:
         """Return a position of the snapshot's history that is not after the snapshot, and the segments to try."""
         note, base = self._note, self._note.start.raft_index
         first_hour = self._segments.read(note)[0]["hour"]
-        hours = self._segments.list_hours(note.chain)
+        hours = self._segments.list_hours(note.chain, min(first_hour * HOUR, note.time) - HOUR)
         listed: list[Segment] = []
         for hour in (hour for hour in hours if hour.number >= first_hour):
             listed += self._segments.list_hour(hour)
@@ -92,7 +157,7 @@ class Reading:
                 break
         self.archived_until = max(segment.time for segment in (note, *listed))
         # The snapshot was named a while after it was taken. Only the ancestors of that position are its history.
-        earlier = [hour for hour in hours if note.time // HOUR - 1 <= hour.number < first_hour]
+        earlier = [hour for hour in hours if hour.number < first_hour]
         position, ancestors = _trace_back(listed, note.end, base)
         while earlier and position.raft_index > base:
             listed = self._segments.list_hour(earlier.pop()) + listed
@@ -100,10 +165,8 @@ class Reading:
         if position.raft_index > base:
             raise self._missing(base)
         later = [one for one in listed if one.end.raft_index > note.end.raft_index or one.end == note.end]
-        # Where histories part, follow the one that was written last.
-        newest = set(_trace_back(later, later[-1].end, base)[1]) if later else set()
         later = list(set(later) - set(ancestors))
-        later.sort(key=lambda one: (one.start.raft_index, one.start != one.end, one not in newest, one.time))
+        later.sort(key=lambda one: (one.start.raft_index, one.start != one.end, one.time))
         return position, ancestors + later
 
     def _download(

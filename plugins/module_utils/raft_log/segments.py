@@ -126,10 +126,11 @@ class Segments:
     def list_notes(self) -> list[Segment]:
         return self._list(_NOTES)
 
-    def list_hours(self, chain: str) -> list[Hour]:
-        """Return the folders of a chain, oldest first."""
+    def list_hours(self, chain: str, since: float = 0) -> list[Hour]:
+        """Return the folders of a chain from a time on, oldest first. A versioned bucket skips deleted ones slowly."""
+        first = f"{int(since // HOUR):07d}" if since > 0 else ""
         parent = f"{LOG_FOLDER}/{chain}/"
-        names = [name for name in self._list_names(parent) if re.fullmatch(_HOUR_FOLDER, name)]
+        names = [name for name in self._list_names(parent, first) if re.fullmatch(_HOUR_FOLDER, name)]
         return sorted(Hour(int(name[:7]), parent + name) for name in names if self._accept(parent + name[:-1]))
 
     def list_hour(self, hour: Hour) -> list[Segment]:
@@ -185,16 +186,16 @@ class Segments:
         parsed = (_parse_name(folder + name) for name in self._list_names(folder))
         return sorted(segment for segment in parsed if segment and self._accept(segment.name))
 
-    def _list_names(self, folder: str) -> set[str]:
-        names = set(self.store.list_folder(folder))
+    def _list_names(self, folder: str, after: str = "") -> set[str]:
+        names = set(self.store.list_folder(folder, after))
         if self._open_originals:
             try:
-                self._originals[folder] = self._open_originals(folder)
+                self._originals[folder] = self._open_originals(folder, after)
             except (FileError, KeyError):
                 # Not every service has versions, and not every key may list them.
                 self._open_originals = None
             else:
-                names.update(self._originals[folder].list_folder(folder))
+                names.update(self._originals[folder].list_folder(folder, after))
         return names
 
     def _accept(self, name: str) -> bool:

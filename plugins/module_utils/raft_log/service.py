@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import math
 import threading
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -15,12 +16,13 @@ from typing import NamedTuple, Protocol
 
 from ..base import textfile
 from ..base.errors import BusyError, CustodesError
+from ..base.times import CLOCK_TOLERANCE
 from ..net.deadline import start_in_thread
 from ..snapshot.archive import SnapshotInfo
 from ..stores.base import Store
 from . import metrics
-from .archive import open_archive
-from .entries import UnknownOperationError
+from .archive import Archive, open_archive
+from .entries import RaftLogError, UnknownOperationError
 from .files import NodeLog
 from .proof import STORE_SECONDS, DifferenceError, Outcome, Prover, wait_until
 from .segments import HOUR
@@ -30,7 +32,9 @@ from .status import GRACE_SECONDS, JOURNAL_ADVICE, Mailbox
 PROOF_INTERVAL = 20 * HOUR
 """This leaves time to repeat a proof within the day."""
 _FIRST_SAMPLE_SECONDS, _DAILY_SAMPLE_SECONDS = 60, 900
-_STOP_SECONDS = 20
+_STOP_SECONDS, _PRUNE_SECONDS = 20, 900
+MAX_BACKLOG = 2000
+"""More new entries are shipped before their turn, because a server that compacts its log keeps only 10,000."""
 
 
 class Leader(NamedTuple):
@@ -39,6 +43,7 @@ class Leader(NamedTuple):
     version: str
     site: str
     history: object
+    owner: str
 
 
 class Node(Protocol):
@@ -49,6 +54,12 @@ class Node(Protocol):
 
     def observe(self) -> Leader | None:
         """Return None unless this node leads the active site. This writes nothing to the server."""
+
+    def read_server_index(self) -> int:
+        """Return the Raft index that the running server has applied, or 0 if it does not report it."""
+
+    def prune(self, archive: Archive, since: float) -> None:
+        """Delete the part of this cluster's log that no recovery to `since` or later needs."""
 
     def read_snapshot(self) -> OwnSnapshot | None:
         """Return the last valid snapshot of this host."""
@@ -104,7 +115,9 @@ class Service:
         )
         self._leader: Leader | None = None
         self._last_leader: Leader | None = None
-        self._leadership = Leadership(0)
+        self._leadership = Leadership(0, False, "")
+        self._file_index = 0
+        self._pruned_at = {shipper.label: time.time() for shipper in self.shippers}
         self._leads_since = 0.0
         self._is_follower = False
         self._snapshot: OwnSnapshot | None = None
@@ -120,7 +133,7 @@ class Service:
         start_in_thread(self._repeat, 1, self.back_up)
         start_in_thread(self._repeat, 1, self.prove)
         for shipper in self.shippers:
-            start_in_thread(self._repeat, HOUR / 4, self.prune, shipper)
+            start_in_thread(self._repeat, _PRUNE_SECONDS, self.prune, shipper)
         while not must_stop():
             self.publish(time.time())
             time.sleep(min(1, self._options.rpo / 4))
@@ -140,8 +153,8 @@ class Service:
             leader = self._node.observe()
             is_follower = leader is None
         if leader:
-            self._leadership = Leadership(now, leader.site)
-            if leader != self._leader:
+            self._leadership = Leadership(now, self._confirm_files(), leader.owner, leader.site)
+            if leader != self._leader or self._leads_since > now:
                 self._leads_since = now
         self._leader, self._is_follower = leader, is_follower
         if leader and leader != self._last_leader:
@@ -150,6 +163,25 @@ class Service:
             self._proof_pause.reset()
         if (leader, self._snapshot) != previous:
             self._wake()
+        for shipper in self._list_working():
+            if (chain := shipper.chain) and self._file_index - chain.index > MAX_BACKLOG:
+                shipper.wake.set()
+
+    def _confirm_files(self) -> bool:
+        """Return whether the files have the server's index. A directory that it no longer uses looks idle."""
+        task = "confirm that the log is complete"
+        with self._attempt(task):
+            log = self._node.open_log()
+            # The files are a moment ahead of the server's answer, so the previous reading is the lower limit.
+            earlier = min(self._file_index or math.inf, log.read_applied_index())
+            applied = self._node.read_server_index()
+            self._file_index = log.read_applied_index()
+            if not 0 < earlier <= applied <= self._file_index:
+                raise RaftLogError(
+                    "the Raft index in raft_log.data_directory is not the one that the server reports in sys/leader. "
+                    "If this lasts, run protect_vault again."
+                )
+        return task not in self._errors
 
     def ship(self, shipper: Shipper) -> None:
         """Applied entries are committed, so ship them also after the server has died or has just stepped down."""
@@ -161,7 +193,7 @@ class Service:
             shipper.release()
 
     def back_up(self) -> None:
-        waiting = [shipper.label for shipper in self.shippers if shipper.waits_since is not None]
+        waiting = [shipper.label for shipper in self.shippers if shipper.is_waiting]
         if not (self._leader and waiting and self._snapshot_pause.is_over()):
             return
         self._is_backing_up = True
@@ -177,9 +209,12 @@ class Service:
         self._is_backing_up = False
 
     def prune(self, shipper: Shipper) -> None:
+        # One reading of a clock that is ahead must not expire the log.
+        now = min(time.time(), self._pruned_at[shipper.label] + _PRUNE_SECONDS)
+        self._pruned_at[shipper.label] = time.time()
         if self._leader and shipper.chain:
             with self._attempt(f"delete old segments from {shipper.label}"):
-                shipper.archive.prune(time.time() - self._options.keep_days * 24 * HOUR)
+                self._node.prune(shipper.archive, now - self._options.keep_days * 24 * HOUR)
 
     def prove(self) -> None:
         if request := self._mailbox.get_open_request():
@@ -190,7 +225,7 @@ class Service:
             return
         proofs = [chain.proof for one in self._list_working() if (chain := one.chain) and not one.distrust]
         times = [proof.at if proof and proof.version == leader.version else 0 for proof in proofs]
-        if times and time.time() - min(times) >= PROOF_INTERVAL:
+        if times and abs(time.time() - min(times)) >= PROOF_INTERVAL:
             self._run_proof(leader, _DAILY_SAMPLE_SECONDS if min(times) else _FIRST_SAMPLE_SECONDS)
             self._proof_pause.start()
 
@@ -201,16 +236,16 @@ class Service:
             self._mailbox.write("status", at=now, problems=list(self._iter_problems(now)))
         if options.metrics_file:
             node = {"shipping": bool(self._leader), "rpo_seconds": options.rpo}
-            destinations = {shipper.label: self._measure(shipper) for shipper in self.shippers if self._leader}
+            destinations = {shipper.label: self._measure(shipper, now) for shipper in self.shippers if self._leader}
             with self._attempt("write the metrics"):
                 textfile.write(metrics.locate(options.metrics_file), metrics.render(node, destinations, options.name))
 
-    def _measure(self, shipper: Shipper) -> dict[str, float]:
+    def _measure(self, shipper: Shipper, now: float) -> dict[str, float]:
         proven_at = self._leads_since
         if chain := shipper.chain:
             proven_at = chain.proof.at if chain.proof else chain.details.get("began_at", 0)
         return {
-            "complete_until_timestamp_seconds": shipper.complete_until,
+            "complete_until_timestamp_seconds": _unless_future(shipper.complete_until, now),
             "trusted": not shipper.distrust,
             "last_proof_timestamp_seconds": max(proven_at, self._prover.idle_at),
         }
@@ -219,7 +254,8 @@ class Service:
         if self._is_follower:
             return
         for shipper in self.shippers:
-            is_late = now - max(shipper.complete_until, self._leads_since) > self._options.rpo + GRACE_SECONDS
+            current_at = max(_unless_future(one, now) for one in (shipper.complete_until, self._leads_since))
+            is_late = now - current_at > self._options.rpo + GRACE_SECONDS
             if shipper.distrust:
                 yield f"The log archive in {shipper.label} is not trusted. {shipper.distrust}"
             elif is_late and shipper.label in self._options.required:
@@ -291,3 +327,8 @@ class Service:
             self._errors[task] = message
         else:
             self._errors.pop(task, None)
+
+
+def _unless_future(moment: float, now: float) -> float:
+    """Return 0 for a time from a clock that was ahead. It would hide a lag until the clock reaches it again."""
+    return moment if moment <= now + CLOCK_TOLERANCE else 0

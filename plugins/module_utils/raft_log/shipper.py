@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import hashlib
 import threading
+import time
 from collections.abc import Callable, Container, Sequence
 from typing import NamedTuple
 
+from ..base.times import CLOCK_TOLERANCE, format_time
 from .archive import Archive
 from .chain import Chain, Member, Proof
 from .entries import RESTORE, Commands, Entry, UnknownOperationError
@@ -17,12 +19,23 @@ from .files import GapError, NodeLog
 
 SEGMENT_BYTES = 2 * 2**20
 IDLE_SECONDS = 300
+CLOCK_STEP_SECONDS = 30
+"""A chain whose time is ahead of the clock for this long ends, because the times in a chain cannot decrease."""
 
 
 class Leadership(NamedTuple):
-    """The last time at which this node was seen to lead, and its site, which is "" if there is only one."""
+    """The last sighting of this node as the leader.
+
+    Attributes:
+        is_confirmed: whether the files had the applied index of the running server. Only then do unchanged files show
+            that nothing was written until `seen_at`.
+        owner: see `name_owner`.
+        site: "" if there is only one.
+    """
 
     seen_at: float
+    is_confirmed: bool
+    owner: str
     site: str = ""
 
 
@@ -39,7 +52,7 @@ class Shipper:
     """The writer of one archive. Only one thread calls `ship`. Others can read the attributes and leave requests.
 
     Attributes:
-        waits_since: the time since which a new snapshot is needed to begin a chain, or None.
+        is_waiting: whether a new snapshot is needed to begin a chain.
         complete_until: the store has every write up to this time. 0 means unknown.
         distrust: the reason why the trust has ended, or "". It passes to the next chain.
         wake: set if the next call of `ship` should not wait for its turn.
@@ -51,7 +64,7 @@ class Shipper:
         self.archive = archive
         self.label = archive.segments.store.label
         self.chain: Chain | None = None
-        self.waits_since: float | None = None
+        self.is_waiting = False
         self.complete_until = 0.0
         self.distrust = ""
         self.wake = threading.Event()
@@ -59,6 +72,9 @@ class Shipper:
         self._commands = Commands()
         self._follows_since = 0.0
         self._named: Member | None = None
+        self._known: Member | None = None
+        self._owner = ""
+        self._ahead_since: float | None = None
         self._proof: tuple[Chain, Proof] | None = None
         self._renewal = ""
         self._unstored_distrust = ""
@@ -80,28 +96,31 @@ class Shipper:
 
     def release(self) -> None:
         """Forget the chain, because another node may extend or replace it."""
-        self.chain = self.waits_since = None
+        self.chain, self.is_waiting = None, False
 
     def ship(self, leadership: Leadership, snapshot: OwnSnapshot | None) -> None:
         """Store the applied entries and the requested notes. After a CustodesError, the call can be repeated."""
         if snapshot and self.label not in snapshot.labels:
             snapshot = None
+        if not self.is_waiting:
+            self._known = snapshot.member if snapshot else None
         if self._renewal:
-            self._leave(self._renewal, leadership)
+            self._leave(self._renewal)
             self.distrust = self._unstored_distrust = self._renewal = ""
-        if not self.chain and self.waits_since is None:
+        if not self.chain and not self.is_waiting:
             self._resume(leadership)
-        if snapshot and self.waits_since is not None and snapshot.stored_by > self.waits_since:
+        if snapshot and self.is_waiting and snapshot.member != self._known:
             self._begin(snapshot, leadership)
         if not (chain := self.chain):
             return
         term = chain.term
         try:
             self._extend(chain, leadership)
+            self._check_clock(chain)
         except GapError as error:
             # A snapshot is of no use while the store is down, and this request then fails.
             self.archive.segments.list_notes()
-            self._leave(str(error), leadership)
+            self._leave(str(error))
         except UnknownOperationError as error:
             self.end_trust(str(error))
         self._write_notes(chain, leadership, snapshot)
@@ -109,17 +128,17 @@ class Shipper:
             # Another node may have led in between, and may have ended the trust or begun a chain.
             self._resume(leadership)
 
-    def _leave(self, reason: str, leadership: Leadership) -> None:
+    def _leave(self, reason: str) -> None:
         self._report(f"The archive in {self.label} needs a new snapshot to begin a chain. {reason}")
-        self.chain, self.waits_since = None, leadership.seen_at
+        self.chain, self.is_waiting = None, True
 
     def _resume(self, leadership: Leadership) -> None:
         self.chain = None
-        if head := self.archive.read_head():
+        if head := self.archive.read_head(leadership.owner):
             self.distrust = head.distrust or head.details.get("distrust") or self._unstored_distrust
             self._follow(head, leadership)
         else:
-            self._leave("The store has no chain.", leadership)
+            self._leave(f"The store has no chain of the cluster {leadership.owner}.")
 
     def _begin(self, snapshot: OwnSnapshot, leadership: Leadership) -> None:
         if entry := self._find_last_entry(snapshot):
@@ -130,7 +149,7 @@ class Shipper:
                 "began_at": leadership.seen_at,
             }
             self._follow(self.archive.begin(snapshot.member, snapshot.term, self._rpo, details), leadership)
-            self._named = snapshot.member
+            self._named = self._known = snapshot.member
             self._report(f"Began a chain in {self.label} with {snapshot.member.name}.")
 
     def _follow(self, chain: Chain, leadership: Leadership) -> None:
@@ -138,12 +157,16 @@ class Shipper:
         self._commands = Commands()
         self._follows_since = leadership.seen_at
         self.complete_until = chain.complete_until
-        self.chain, self.waits_since = chain, None
+        self._owner, self._ahead_since = leadership.owner, None
+        self.chain, self.is_waiting = chain, False
 
     def _extend(self, chain: Chain, leadership: Leadership) -> None:
         """Raise GapError if the log of this node does not continue the chain."""
         if chain.details.get("site") != leadership.site:
             raise GapError("The last chain is from another site.")
+        if self._owner != leadership.owner:
+            raise GapError(f"The last chain is from the cluster {self._owner}.")
+        confirmed_at = leadership.seen_at if leadership.is_confirmed else 0
         log = self._open_log()
         applied = log.read_applied_index()
         while True:
@@ -157,12 +180,21 @@ class Shipper:
             if not entries:
                 raise GapError("A snapshot was restored.")
             if entries[-1].index >= applied:
-                self._append(chain, entries, max(leadership.seen_at, entries[-1].appended_at))
+                self._append(chain, entries, max(confirmed_at, entries[-1].appended_at))
                 return
             self._append(chain, entries, entries[-1].appended_at)
-        if leadership.seen_at - chain.complete_until >= IDLE_SECONDS:
-            chain.append([], leadership.seen_at)
-        self.complete_until = max(leadership.seen_at, chain.complete_until)
+        if confirmed_at - chain.complete_until >= IDLE_SECONDS:
+            chain.append([], confirmed_at)
+        self.complete_until = confirmed_at or self.complete_until
+
+    def _check_clock(self, chain: Chain) -> None:
+        """Raise GapError if the chain stays ahead. A snapshot during a short step back would get a wrong name."""
+        if chain.complete_until <= time.time() + CLOCK_TOLERANCE:
+            self._ahead_since = None
+            return
+        self._ahead_since = self._ahead_since or time.monotonic()
+        if time.monotonic() - self._ahead_since >= CLOCK_STEP_SECONDS:
+            raise GapError(f"The last chain is dated {format_time(chain.complete_until)}, after the time of this host.")
 
     def _cut_at_restore(self, entries: list[Entry]) -> list[Entry]:
         for count, entry in enumerate(entries):
@@ -181,7 +213,7 @@ class Shipper:
         except BaseException:
             chain.details = previous
             raise
-        self.complete_until = chain.complete_until
+        self.complete_until = complete_until
 
     def _write_notes(self, chain: Chain, leadership: Leadership, snapshot: OwnSnapshot | None) -> None:
         if self.distrust and not chain.distrust:

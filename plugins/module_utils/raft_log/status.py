@@ -38,7 +38,7 @@ class Mailbox:
 
     def find_silence(self, now: float) -> str | None:
         """Return a message if the service shows no sign of life."""
-        if now - self.read("status").get("at", 0) <= GRACE_SECONDS:
+        if abs(now - self.read("status").get("at", 0)) <= GRACE_SECONDS:
             return None
         return f"The service that archives the Raft log has not reported for {GRACE_SECONDS} s. {JOURNAL_ADVICE}"
 

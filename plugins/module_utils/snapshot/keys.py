@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from ..formats.protobuf import read_field
+from ..formats.protobuf import encode_field, read_field
 from .archive import READ_SIZE, SnapshotReader
 from .key_check import decrypt_root_key, opens_entry
-from .passport import KEYRING, STORED_KEYS, Passport
+from .passport import KEYRING, STORED_KEYS, Passport, PassportCollector
 
 
 @dataclass(frozen=True)
@@ -35,6 +35,12 @@ class Keys:
         """Read the start of a verified file. Raises SnapshotCorruptError and OSError."""
         with path.open("rb") as file:
             return cls.read(iter(partial(file.read, READ_SIZE), b""))
+
+    def with_values(self, values: Mapping[bytes, bytes]) -> Keys:
+        """Return the keys after some entries have changed. Its passport describes only the seal and the keys."""
+        collector = PassportCollector()
+        collector.entries = {**self.entries, **{name: encode_field(2, value) for name, value in values.items()}}
+        return Keys(collector.finish(), collector.entries)
 
     def find_root_key(self, key_shares: Sequence[str]) -> bytes | None:
         """Return the root key of a snapshot with a Shamir seal, or None if these are not its key shares."""

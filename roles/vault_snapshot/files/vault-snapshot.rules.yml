@@ -93,10 +93,11 @@ groups:
 
       # Only hosts with a log archive export these series. The lag counts until the scrape, so the scrape interval does not add to it.
       # A dead service leaves its last values in the file. If no node ships, there is only the objective.
+      # A time in the future would hide any lag.
       - alert: VaultLogArchiveLagging
         expr: >-
           min by (cluster, vault, destination)
-          (timestamp(vault_snapshot_log_complete_until_timestamp_seconds) - vault_snapshot_log_complete_until_timestamp_seconds)
+          (abs(timestamp(vault_snapshot_log_complete_until_timestamp_seconds) - vault_snapshot_log_complete_until_timestamp_seconds))
           > on (cluster, vault) group_left () min by (cluster, vault) (vault_snapshot_log_rpo_seconds)
           or group by (cluster, vault) (vault_snapshot_log_rpo_seconds)
           unless on (cluster, vault) vault_snapshot_log_complete_until_timestamp_seconds

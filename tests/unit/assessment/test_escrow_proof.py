@@ -9,6 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.stores import observe_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.escrow_check import check_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import MARKS
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.evidence import add_trial
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import find
@@ -112,3 +113,5 @@ def test_the_newest_evidence_decides_the_loss_of_the_seal_key(tmp_path, events, 
     assert (found["verdict"], bool(found["fix"])) == (verdict, is_outdated), found["why"]
     if verdict == "survives":
         assert found["seconds_at_risk"] == NOW - world.now
+    folder = open_store(str(tmp_path / "escrow"))
+    assert check_escrow([folder], world.newest, None, world.time, [world.store]).is_outdated is is_outdated

@@ -13,6 +13,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import log_retention
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigError,
     NewerFormatError,
@@ -20,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     StoreError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.log_chains import StoredChains
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import segments
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.archive import (
     UnauthenticatedError,
@@ -57,6 +59,15 @@ def ship(chain, *ends, data=b"one"):
 def read(archive, index=0, until=None):
     reading = archive.read_after(member(index).sha256, until)
     return list(reading), reading.problem
+
+
+def list_periods(archive):
+    names = [member(index).name for index in range(99)]
+    return StoredChains(archive, archive.list_chains(), names, at(999)).list_periods()
+
+
+def prune(archive, since, owner=""):
+    log_retention.prune_log(archive, [owner], since, at(999))
 
 
 def reopen(path, **options):
@@ -148,7 +159,9 @@ def test_histories_do_not_mix(archive, chain):
     found, problem = read(archive, 3)
     assert found == entries(3, 4)
     assert "another history" in problem
-    assert read(archive) == (entries(0, 2) + entries(2, 8, b"two"), "")
+    found, problem = read(archive)
+    assert found == entries(0, 2)
+    assert "Two clusters have continued the log" in problem
 
 
 def test_new_chain_is_the_head_despite_its_clock(archive, chain):
@@ -200,7 +213,7 @@ def test_distrust_ends_the_entries_at_the_last_proof(archive, chain):
     assert found == entries(0, 3)
     assert problem.endswith("A key differs.")
     assert archive.read_head() == chain
-    assert [period.end for period in archive.list_periods()] == [at(3)]
+    assert [period.end for period in list_periods(archive)] == [at(3)]
 
 
 def test_only_the_entries_need_the_private_age_key(tmp_path):
@@ -228,13 +241,50 @@ def test_pruning_keeps_the_rest_usable(archive, chain, tmp_path, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(archive.segments.store, "delete_file", Mock(side_effect=RefusedError("denied")))
         with pytest.raises(RefusedError):
-            archive.prune(at(40))
-    assert [archive.prune(at(40), 10), archive.prune(at(40)), archive.prune(at(999))] == [10, 3, 0]
+            prune(archive, at(40))
+    monkeypatch.setattr(log_retention, "MAX_DELETIONS", 10)
+    for since, remaining in ((40, 23), (40, 18), (999, 18)):
+        prune(archive, at(since))
+        assert len(list(tmp_path.rglob("*-entries-*"))) == remaining
+    monkeypatch.setattr(log_retention, "MAX_DELETIONS", 100)
     assert read(archive, 31) == (entries(31, 60), "")
-    assert [period[:2] for period in archive.list_periods()] == [(at(31), at(60))]
+    assert [period[:2] for period in list_periods(archive)] == [(at(31), at(60))]
     newer = archive.begin(member(70), 1, 10)
-    archive.prune(at(61))
+    prune(archive, at(61))
     assert {folder.name for folder in (tmp_path / "log").iterdir()} == {"notes", newer.name}
+
+
+def test_pruning_passes_a_locked_segment_and_then_reports_it(archive, chain, tmp_path):
+    ship(chain, *range(2, 61, 2))
+    chain.name_snapshot(member(31))
+    store, locked = archive.segments.store, find(tmp_path, 0, 2)
+    delete_file = store.delete_file
+
+    def delete_unless_locked(name):
+        if name.endswith(locked.name):
+            raise RefusedError("locked")
+        delete_file(name)
+
+    store.delete_file = delete_unless_locked
+    with pytest.raises(RefusedError, match="locked"):
+        prune(archive, at(40))
+    assert len(list(tmp_path.rglob("*-entries-*"))) == 19
+
+
+def test_a_copy_does_not_prune_the_log_of_the_original(archive):
+    ship(archive.begin(member(0)._replace(name="prod-20270104T000000Z.snap"), 1, 10), 2)
+    archive.begin(member(70)._replace(name="staging-20270104T114000Z.snap"), 1, 10)
+    prune(archive, at(900), "staging")
+    assert read(archive) == (entries(0, 2), "")
+
+
+def test_an_entry_from_a_clock_that_was_ahead_does_not_end_a_request(archive, chain):
+    log = entries(0, 4)
+    log[1] = log[1]._replace(appended_at=at(500))
+    chain.append(log, at(4))
+    assert list(archive.read_after(member(0).sha256, at(3), at(99))) == log[:3]
+    unsure = archive.read_after(member(0).sha256, at(2), at(99))
+    assert (list(unsure), unsure.complete_until) == (log[:1], at(1))
 
 
 def test_status_and_recovery_list_only_the_last_hour(archive, chain):

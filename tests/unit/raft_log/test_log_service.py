@@ -9,6 +9,7 @@ from contextlib import contextmanager
 
 import pyrage
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.log_retention import prune_log
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.deadline import start_in_thread
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import service
@@ -33,7 +34,7 @@ class Node(Server):
         self.labels = [store.label for store in self.stores]
         self.archive, self.mailbox = open_archive(self.stores[0]), Mailbox(directory)
         self.mailbox.directory.mkdir()
-        self.leader, self.snapshots, self.log_in = Leader("2.0", "", None), [], self.write
+        self.leader, self.snapshots, self.log_in = Leader("2.0", "", None, "prod"), [], self.write
         self.write()
         self.restart()
         self.settle()
@@ -85,12 +86,18 @@ class Node(Server):
     def observe(self):
         return self.leader
 
+    def read_server_index(self):
+        return self.read_applied_index()
+
+    def prune(self, archive, since):
+        prune_log(archive, [self.leader.owner], since, time.time())
+
     def read_snapshot(self):
         return self.snapshots[-1] if self.snapshots else None
 
     def back_up(self, _labels=()):
         info = self.download(self.directory / "taken.snap")
-        member = Member(f"{info.index}.snap", info.sha256, info.index, time.time())
+        member = Member(f"{self.leader.owner}-20270104T{info.index:06}Z.snap", info.sha256, info.index, time.time())
         self.snapshots.append(OwnSnapshot(member, 3, time.time(), self.labels))
 
     def download(self, path):
@@ -198,8 +205,50 @@ def test_an_idle_cluster_is_current_and_rarely_writes(node):
     node.step()
     assert node.metric("complete_until") >= now
     assert node.archive.read_head().complete_until == stored
-    node.service.shippers[0].ship(Leadership(now + 301), None)
+    node.service.shippers[0].ship(Leadership(now + 301, True, "prod"), None)
     assert node.archive.read_head().complete_until > now + 300
+
+
+def test_files_that_the_server_has_left_do_not_count_as_idle(node):
+    before = node.metric("complete_until")
+    node.read_server_index = lambda: node.index + 5
+    node.step()
+    assert node.metric("complete_until") == before
+
+
+def test_a_clock_that_was_ahead_hides_no_lag(node):
+    now = time.time()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(time, "time", lambda: now + 86400)
+        node.write()
+        node.step()
+    node.write()
+    with replaced_writes(node.stores[0], refuse):
+        node.step()
+    node.service.publish(now + 200)
+    assert node.metric("complete_until") <= time.time()
+    assert "lags" in node.mailbox.find_problem(now + 200)
+
+
+def test_a_disk_copy_with_another_name_begins_its_own_chain(node):
+    node.leader = node.leader._replace(owner="staging")
+    node.write()
+    node.restart()
+    node.settle()
+    node.write()
+    node.step()
+    assert node.replayed(0) == []
+    assert node.replayed(1) == node.entries[-1:]
+
+
+def test_a_backlog_is_shipped_before_its_turn(node, monkeypatch):
+    monkeypatch.setattr(service, "MAX_BACKLOG", 1)
+    wake = node.service.shippers[0].wake
+    wake.clear()
+    for is_woken in (False, True):
+        node.write()
+        node.service.observe()
+        assert wake.is_set() is is_woken
 
 
 def test_a_stop_ships_the_rest_while_another_store_hangs(tmp_path):
@@ -224,7 +273,7 @@ def test_the_leader_prunes_an_ended_chain_after_two_days(node, monkeypatch):
     node.restart()
     node.settle()
     now = time.time()
-    for hours, is_kept in ((47, True), (49, False)):
+    for hours, is_kept in ((999, True), (47, True), (49, True), (49.3, False)):
         monkeypatch.setattr(time, "time", lambda hours=hours: now + hours * 3600)
         node.service.prune(node.service.shippers[0])
         assert bool(node.archive.read_after(node.snapshots[0].member.sha256)) is is_kept

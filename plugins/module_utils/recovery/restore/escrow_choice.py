@@ -13,7 +13,8 @@ from ...base.errors import FileError, SnapshotError
 from ...base.times import format_time
 from ...catalog.clusters import read_keys
 from ...catalog.copies import Copy, may_affect_one_item
-from ...catalog.escrows import Escrow, get_marks, list_escrows
+from ...catalog.escrows import Escrow, list_escrows, list_opened_marks
+from ...catalog.proven import Trial
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.keys import Keys
 from ...snapshot.manifest import Manifest
@@ -72,10 +73,10 @@ def _is_escrow_of(candidate: Candidate, chosen: ChosenSnapshot) -> bool:
     return candidate.escrow.manifest.get("cluster_id") == (chosen.get("manifest") or {}).get("cluster_id")
 
 
-def predict_by_marks(escrow: Manifest) -> Opens:
-    """Return a check without key shares. It also says no after a mere change of the seal key, or without marks."""
-    mark = get_marks(escrow)["root_key_mark"]
-    return lambda keys: bool(mark) and keys.passport["root_key_mark"] == mark
+def predict_by_marks(escrow: Escrow, trials: Sequence[Trial], now: float) -> Opens:
+    """Return a check without key shares. Without a proof, it also says no after a mere change of the seal key."""
+    marks = list_opened_marks(escrow, trials, now)
+    return lambda keys: keys.passport["root_key_mark"] in marks
 
 
 def find_obstacle(manifest: Manifest, passport: Passport, escrow: Passport) -> str:
@@ -108,6 +109,13 @@ def find_newest_opened(escrow: Copy, copies: Sequence[Copy], opens: Opens) -> Co
             remaining = remaining[position + 1 :]
         position = len(remaining) // 2
     return found
+
+
+def find_source(escrow: Copy, copies: Sequence[Copy], opens: Opens) -> Copy | None:
+    """Return the last snapshot up to an escrow snapshot, if that opens it. Only such a snapshot has a log."""
+    source = next((copy for copy in copies if copy.entry.taken_at <= escrow.entry.taken_at), None)
+    keys = _read_if_usable(source) if source else None
+    return source if keys and opens(keys) else None
 
 
 def _read_if_usable(copy: Copy) -> Keys | None:

@@ -6,18 +6,22 @@
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ...base.errors import RecoveryError, SnapshotError
+from ...base.errors import FileError, RecoveryError, SnapshotError
 from ...base.files import write_json
 from ...catalog.clusters import is_same_line, read_keys
 from ...catalog.copies import Copy
 from ...catalog.escrows import get_marks
-from ...catalog.fetch import LATEST, FetchResult, fetch
+from ...catalog.evidence import read_trials
+from ...catalog.fetch import FetchResult, fetch
+from ...catalog.proven import Trial
+from ...catalog.request import Kind
 from ...catalog.restore_tests import describe_damage
 from ...snapshot import combination
 from ...snapshot.chosen import ChosenSnapshot, describe_content
@@ -28,10 +32,18 @@ from ...snapshot.passport import Passport, get_passport
 from ...stores import open_store
 from ...vault.cluster import read_cluster
 from ..engine.context import Context
-from .escrow_choice import Candidate, Opens, find_newest_opened, find_obstacle, list_candidates, predict_by_marks
+from .escrow_choice import (
+    Candidate,
+    Opens,
+    find_newest_opened,
+    find_obstacle,
+    find_source,
+    list_candidates,
+    predict_by_marks,
+)
 from .progress import RestoreRun
 from .requirements import get_seal_type
-from .snapshot_choice import describe_found, find_snapshot, make_downloads
+from .snapshot_choice import describe_found, find_snapshot, make_downloads, replay_while_opened
 
 _OTHER_ROOT_KEY = "it has another root key than the escrow snapshot, so only its seal key opens it"
 _MAX_LISTED = 5
@@ -73,7 +85,7 @@ def _list_escrow_stores(context: Context) -> list[dict[str, Any]]:
     settings = context.settings
     stores = settings.stores
     if not settings.from_store:
-        is_directory = os.path.isdir(settings.snapshot)
+        is_directory = settings.request.kind is Kind.DIRECTORY
         stores = [
             {"type": "filesystem", "path": settings.snapshot if is_directory else os.path.dirname(settings.snapshot)}
         ]
@@ -87,9 +99,11 @@ def _list_candidates(context: Context) -> list[Candidate]:
 
 def combine(context: Context) -> None:
     """Replace the chosen snapshot with the newest one that the key shares open, in a form that they unseal."""
-    usable = _unseal(context, _list_candidates(context))
     wanted = find_snapshot(context)
+    usable = _unseal(context, _list_candidates(context), wanted)
     found, used = _choose(context, wanted, usable)
+    if wanted.replay and found.moment < wanted.moment:
+        found, used = _add_log(context, wanted, found, used, usable)
     chosen = found.to_dict()
     if used:
         chosen = _apply_escrow(context, found, used.candidate)
@@ -107,12 +121,13 @@ def combine(context: Context) -> None:
     )
 
 
-def _unseal(context: Context, candidates: Sequence[Candidate]) -> list[_Usable]:
+def _unseal(context: Context, candidates: Sequence[Candidate], wanted: FetchResult) -> list[_Usable]:
     """Return the escrow snapshots that the key shares unseal. Raises RecoveryError if there is none."""
     shares = context.settings.shares
     if context.run.check_mode and not shares:
         context.say(["Not checked: whether the escrow snapshot opens the snapshot. That needs the key shares."])
-        return list(map(_assume, candidates))
+        trials = read_trials(wanted.copy.store, copies=[])
+        return [_assume(candidate, trials) for candidate in candidates]
     context.settings.check_shares()
     root_keys = [candidate.keys.find_root_key(shares) for candidate in candidates]
     usable = [_Usable(candidate, _opens_with(key)) for candidate, key in zip(candidates, root_keys) if key]
@@ -130,16 +145,17 @@ def _opens_with(root_key: bytes) -> Opens:
     return lambda keys: keys.is_opened_by(root_key)
 
 
-def _assume(candidate: Candidate) -> _Usable:
+def _assume(candidate: Candidate, trials: Sequence[Trial]) -> _Usable:
     manifest = candidate.escrow.manifest
     has_marks = bool(get_marks(manifest)["root_key_mark"])
-    return _Usable(candidate, predict_by_marks(manifest) if has_marks else lambda _keys: True)
+    opens = predict_by_marks(candidate.escrow, trials, time.time())
+    return _Usable(candidate, opens if has_marks else lambda _keys: True)
 
 
 def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) -> tuple[FetchResult, _Usable | None]:
     """Return the snapshot to restore, and the escrow snapshot that opens it. None means that it is one itself."""
     settings, wanted_at = context.settings, wanted.copy.entry.taken_at
-    wants_newest = settings.snapshot == LATEST or os.path.isdir(settings.snapshot)
+    wants_newest = settings.request.kind in (Kind.LATEST, Kind.DIRECTORY)
     # The escrow snapshot of a copy may lend its keys, but not its data.
     own = [one for one in usable if is_same_line(wanted.manifest or {}, one.candidate.escrow.manifest)]
     if wants_newest and own and own[0].candidate.taken_at > wanted.moment:
@@ -149,7 +165,6 @@ def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) ->
         if one.opens(keys):
             return wanted, one
     if wanted.base:
-        context.warn("No escrow snapshot opens the end of the log. A time before the change of the root key may work.")
         return _choose(context, wanted.base, usable)
     # The operator who names a snapshot has asked for no other. Nor may a choice by time end at a later time.
     earlier = [one for one in own if one.candidate.taken_at <= wanted_at]
@@ -162,6 +177,30 @@ def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) ->
     if found := _find_older(context, older, earlier[0]):
         return found, earlier[0]
     return _download(context, earlier[0].candidate.escrow.copy), None
+
+
+def _add_log(
+    context: Context, wanted: FetchResult, found: FetchResult, used: _Usable | None, usable: Sequence[_Usable]
+) -> tuple[FetchResult, _Usable | None]:
+    """Improve a result of `_choose` with the log up to the change of the root key."""
+    opener = used or next(one for one in usable if one.candidate.escrow.copy.entry.name == found.copy.entry.name)
+    base = found if used else _download_source(context, wanted, opener)
+    if base is None:
+        return found, used
+    replayed = replay_while_opened(context, base, opener.opens)
+    for note in replayed.log_notes:
+        context.warn(note)
+    return (replayed, opener) if replayed.moment > found.moment else (found, used)
+
+
+def _download_source(context: Context, wanted: FetchResult, usable: _Usable) -> FetchResult | None:
+    with suppress(FileError, SnapshotError):
+        if copy := find_source(usable.candidate.escrow.copy, wanted.alternatives, usable.opens):
+            source = _download(context, copy)
+            passport = get_passport(source.to_dict())
+            obstacle = find_obstacle(source.manifest or {}, passport, usable.candidate.keys.passport)
+            return None if obstacle or describe_damage(source.restore_test) else source
+    return None
 
 
 def _find_older(context: Context, copies: list[Copy], usable: _Usable) -> FetchResult | None:
@@ -185,6 +224,8 @@ def _download(context: Context, copy: Copy) -> FetchResult:
 
 
 def _read_keys(found: FetchResult) -> Keys:
+    if found.keys:
+        return found.keys
     is_local = found.info is not None and found.path.is_file()
     return Keys.read_file(found.path) if is_local else read_keys(found.copy)
 

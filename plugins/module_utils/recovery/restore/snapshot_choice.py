@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
 
@@ -24,6 +25,7 @@ from ...stores.base import Store
 from ...stores.options import STORES_SPEC
 from ...vault.cluster import read_cluster
 from ..engine.context import Context
+from .escrow_choice import Opens
 
 
 def find_snapshot(context: Context) -> FetchResult:
@@ -94,10 +96,25 @@ def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
     _refuse_unchecked_replay(context, found)
     if settings.request.kind is Kind.FILE:
         return found
-    # The directory may be a copy of a store, such as one on the nodes.
+    return roll_forward(found, [_open_directory(context)], _make_goal(context, first.get("name", LATEST), first))
+
+
+def _open_directory(context: Context) -> Store:
+    """The directory may be a copy of a store, such as one on the nodes."""
+    settings = context.settings
     log_key = next(filter(None, (store.get("log_key") for store in settings.stores)), None)
-    copied = open_store({"type": "filesystem", "path": str(path.absolute()), "log_key": log_key})
-    return roll_forward(found, [copied], _make_goal(context, first.get("name", LATEST), first))
+    return open_store({"type": "filesystem", "path": str(Path(settings.snapshot).absolute()), "log_key": log_key})
+
+
+def replay_while_opened(context: Context, found: FetchResult, opens: Opens) -> FetchResult:
+    """Return this very snapshot with its log, up to the requested time or to a root key that the operator lacks."""
+    settings = context.settings
+    if settings.request.kind is Kind.DIRECTORY:
+        stores, name = [_open_directory(context)], LATEST
+    else:
+        stores, name = [open_store(store) for store in settings.stores], settings.snapshot
+    alone = replace(found, alternatives=[], rejected=[])
+    return roll_forward(alone, stores, replace(_make_goal(context, name, {}), opens=opens))
 
 
 def _make_goal(context: Context, name: str, first: ChosenSnapshot) -> Goal:

@@ -8,15 +8,20 @@ from __future__ import annotations
 import math
 from collections.abc import Container
 from dataclasses import dataclass, field
+from datetime import datetime, timezone
 from typing import Any
 
-from ..base.errors import ConfigError
+from ..base.errors import ConfigError, SnapshotError
 from ..base.text import escape_line
 from ..base.times import format_utc, normalize_time, parse_timestamp
 from ..base.untrusted import DataError
+from ..raft_log.archive import open_archive
+from ..raft_log.events import find_events
 from ..stores.base import Store
-from .archive import Archive, Period, open_archive
-from .events import find_events
+from .choice import CANDIDATES, require_one_cluster
+from .fetch import preview
+from .log_chains import StoredChains
+from .timeline import MAX_BACKUP_DELAY, Period
 
 
 def parse_span(text: str) -> tuple[float, float]:
@@ -34,6 +39,16 @@ def parse_span(text: str) -> tuple[float, float]:
     return since, until
 
 
+def _find_refusal(store: Store, time: str, now: float) -> str | None:
+    """Return why a recovery would find no snapshot for a time, or None."""
+    try:
+        found = preview([store], CANDIDATES, datetime.fromtimestamp(now, timezone.utc), 0, time)
+        require_one_cluster(found, CANDIDATES)
+    except SnapshotError as error:
+        return str(error)
+    return None
+
+
 @dataclass
 class LogListing:
     """The periods of some stores, and the events in `span` if it is set."""
@@ -43,25 +58,31 @@ class LogListing:
     events: list[dict[str, Any]] = field(default_factory=list)
     lines: list[str] = field(default_factory=list)
 
-    def add(self, store: Store, snapshots: Container[str]) -> None:
+    def add(self, store: Store, snapshots: Container[str], now: float) -> None:
         """Add a store, which has the snapshots with these names. Raises FileError."""
         archive = open_archive(store)
-        periods = archive.list_periods(snapshots)
+        chains = StoredChains(archive, archive.list_chains(), snapshots, now)
+        periods = chains.list_periods()
+        has_several_owners = len({period.chain.owner for period in periods}) > 1
         for period in periods:
             start = format_utc(min(math.ceil(period.start), period.end))
             end = format_utc(period.end)
-            trust = {"authenticated": archive.is_authenticated, "distrust": period.distrust or None}
-            self.periods.append({"store": store.label, "start": start, "end": end, **trust})
-            self.lines.append(f"Recoverable to any second: {start}/{end} in {store.label}.")
-            if period.distrust:
-                self.lines.append(f"The log after that period is not trusted: {period.distrust}")
+            distrust = archive.read_distrust(chains.notes[period.chain.name])
+            trust = {"authenticated": archive.is_authenticated, "distrust": distrust or None}
+            owner = f", for the cluster {period.chain.owner}" if has_several_owners else ""
+            refusal = _find_refusal(store, end, now)
+            self.periods.append({"store": store.label, "start": start, "end": end, "refusal": refusal, **trust})
+            where = f"{start}/{end} in {store.label}{owner}"
+            self.lines.append(f"Archived: {where}. {refusal}" if refusal else f"Recoverable to any second: {where}.")
+            if distrust:
+                self.lines.append(f"The log after that period is not trusted: {distrust}")
         if periods and not archive.is_authenticated:
             self.lines.append(f"The log in {store.label} is not authenticated without the recovery kit's log_key.")
         if count := len(archive.segments.foreign):
             self.lines.append(f"The log_key does not authenticate {count} objects in {store.label}. They are ignored.")
         if self.span:
             for period in periods:
-                self._add_events(archive, period, *self.span)
+                self._add_events(chains, period, *self.span)
 
     def format(self) -> list[str]:
         """Return the lines for a terminal."""
@@ -78,11 +99,12 @@ class LogListing:
             )
         return [escape_line(line) for line in lines]
 
-    def _add_events(self, archive: Archive, period: Period, since: float, until: float) -> None:
+    def _add_events(self, chains: StoredChains, period: Period, since: float, until: float) -> None:
         if period.end < since or period.start > until:
             return
-        base = max((note for note in period.notes if note.time < since), default=period.notes[0])
-        reading = archive.read_after(archive.read_member(base).sha256, until)
+        base = max((base for base in period.bases if base.time < since - MAX_BACKUP_DELAY), default=period.bases[0])
+        member, horizon = chains.read_member(base), chains.timeline.find_horizon(period.chain)
+        reading = chains.archive.read_after(member.sha256, until, horizon) if member else None
         if reading is None:
             return
         known = {(one["time"], one["index"]) for one in self.events}
