@@ -192,7 +192,7 @@ def restore_by_hand(estate):
     estate.wait_archived(estate.agent)
     estate.abandoned = set(estate.list_snapshots())
     estate.node.kill()
-    estate.ledger.fork(time.time(), names)
+    estate.ledger.fork(time.time(), names, is_by_hand=True)
     estate.restore(estate.cluster, snapshot)
     estate.mark("restored")
     back_up(estate)

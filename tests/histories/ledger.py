@@ -27,6 +27,7 @@ class Branch:
 
     began_at: float
     markers: list
+    is_by_hand: bool = False
     stored_at: float = math.inf
 
 
@@ -78,17 +79,15 @@ class Ledger:
         known = {marker.name: marker for branch in self.branches for marker in branch.markers}
         return [known[name] for name in names if name in known]
 
-    def fork(self, moment, names):
-        self.branches.append(Branch(moment, self.look_up(names)))
+    def fork(self, moment, names, *, is_by_hand=False):
+        self.branches.append(Branch(moment, self.look_up(names), is_by_hand))
 
     def judge(self, trial):
         if trial.found is not None:
             yield from self._judge_data(trial)
         if trial.planned is None and trial.changes:
             yield f"a refusal changes nothing: {trial.changes}"
-        # Only a download finds damaged content. The run then has to name the object.
-        if not any(name in trial.output for name in self.damaged):
-            yield from self._judge_agreement(trial)
+        yield from self._judge_agreement(trial)
 
     def _judge_data(self, trial):
         right = [[marker.name for marker in branch.markers] for branch in self._list_right_branches(trial)]
@@ -103,11 +102,16 @@ class Ledger:
             yield f"no data of a newer server: found {trial.found}"
 
     def _list_right_branches(self, trial):
-        """An abandoned branch is right only while the store has nothing usable of a later one."""
+        """An abandoned branch is right only while the store has nothing usable of a later one.
+
+        A restore by hand looks like a loss of data. So ``latest`` may skip its flagged snapshots, if it names them.
+        """
+        skips_flagged = trial.until == math.inf and ".snap: it is flagged" in trial.output
         for branch in reversed(self.branches):
             if branch.began_at <= trial.until:
                 yield branch
-                if branch.stored_at < trial.until and not trial.is_seal_lost:
+                may_be_unusable = trial.is_seal_lost or (branch.is_by_hand and skips_flagged)
+                if branch.stored_at < trial.until and not may_be_unusable:
                     return
 
     def _judge_agreement(self, trial):
@@ -116,6 +120,10 @@ class Ledger:
             promises["--check"] = trial.planned
         elif trial.found is not None:
             yield "--check agrees with the run: only --check refuses"
+        if any(name in trial.output for name in self.damaged):
+            # These two verify no content. The run then has to name the damaged object.
+            promises.pop("the listing", None)
+            promises.pop("--check", None)
         if trial.is_called_lost and trial.found is not None:
             yield "the assessment agrees with the run: it calls all data lost"
         # Only the assessment sees today's keys. The others cannot know that the KMS has retired one.
