@@ -291,7 +291,9 @@ def test_log_is_archived_continued_and_pruned(options: dict[str, Any]) -> None:
     log.ship(archive.read_head(), 22)
     archive.read_head().name_snapshot(log.member(21))
     assert log.read(archive) == (log.entries(0, 22), "")
-    assert archive.prune(log.at(22)) == 3
+    log.prune(archive, log.at(22))
+    assert archive.read_after(log.member(0).sha256) is None
+    assert len(list(archive.iter_backward(archive.read_head().name, 0))) == 2
     assert log.read(archive, 21) == (log.entries(21, 22), "")
     assert (store.list_snapshots(), store.list_files().folders) == ([], ["log/"])
     assert not any(getattr(store, name, None) for name in ("_written", "_requested", "_checksums"))

@@ -61,6 +61,7 @@ def judge(log, rpo=None):
         pytest.param(50, {"index": 102, "ships_at": NOW + 5}, ("survives", 1), id="first write after an idle time"),
         pytest.param(50, {"index": 102}, ("fails", 60, "log_lagging"), id="lagging"),
         pytest.param(MAX_SILENCE + 1, {}, ("survives", 0, "log_lagging"), id="idle with a dead service"),
+        pytest.param(50, {"index": 90}, ("fails", 60, "log_lagging"), id="restored to a lower index"),
         pytest.param(50, {"index": 0}, ("unknown", None), id="no index"),
     ],
 )

@@ -10,6 +10,7 @@ import random
 from datetime import datetime, timezone
 from pathlib import Path
 from types import SimpleNamespace
+from unittest import mock
 from unittest.mock import Mock
 
 import pytest
@@ -20,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RefusedError,
     StoreError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import log_listing
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.log_chains import StoredChains
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import segments
@@ -66,7 +68,7 @@ def list_periods(archive):
     return StoredChains(archive, archive.list_chains(), names, at(999)).list_periods()
 
 
-def prune(archive, since, owner=""):
+def prune(archive, since, owner="vault"):
     log_retention.prune_log(archive, [owner], since, at(999))
 
 
@@ -316,7 +318,9 @@ def summarize(archive, indexes, events=None):
     for index in indexes:
         Path(store.label, member(index).name).write_bytes(b"x")
         store.write_manifest(member(index).name, {"format": 1, "index": index, "sha256": member(index).sha256})
-    return summarize_stores([store], 5, datetime.fromtimestamp(at(99), timezone.utc), events)
+    # These files are no snapshots, so a recovery would refuse them.
+    with mock.patch.object(log_listing, "_find_refusal", return_value=None):
+        return summarize_stores([store], 5, datetime.fromtimestamp(at(99), timezone.utc), events)
 
 
 def test_periods_start_with_an_existing_snapshot_and_end_at_a_gap(archive, chain, tmp_path):
