@@ -68,6 +68,7 @@ snapshots:
       manifest: {index: 4211, cluster_name: prod}
 periods:
   description: Periods in which the archived Raft log lacks no segment. Only a replay finds a damaged segment.
+    C(refusal) is the reason why a recovery would not choose the end of the period, or V(null).
   returned: success
   type: list
   elements: dict

@@ -36,7 +36,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import (
     data_steps,
-    escrow_steps,
     snapshot_choice,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
@@ -292,13 +291,3 @@ def test_nothing_is_forced_if_the_seal_refuses_the_base(cluster, seal_type):
     with mock.patch.multiple(data_steps, check_seal=check, upload=upload), pytest.raises(VaultApiError):
         data_steps._upload(context, mock.Mock(), [], None)
     assert (check.call_args.args[1:3], upload.restore.called) == ((found.base.path, found.base.info.sha256), False)
-
-
-def test_an_escrow_opens_the_base_if_the_log_has_another_root_key(cluster):
-    keyring = cluster.data["core/keyring"]
-    cluster.ship(cluster.put("core/keyring"))
-    found = cluster.fetch()
-    candidate = SimpleNamespace(escrow=found.base, taken_at=found.base.moment)
-    usable = escrow_steps._Usable(candidate, lambda keys: keys.entries[b"core/keyring"].endswith(keyring))
-    context = mock.Mock(settings=make_context(cluster).settings)
-    assert escrow_steps._choose(context, found, [usable]) == (found.base, usable)

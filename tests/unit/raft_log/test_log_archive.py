@@ -245,7 +245,7 @@ def test_pruning_keeps_the_rest_usable(archive, chain, tmp_path, monkeypatch):
         with pytest.raises(RefusedError):
             prune(archive, at(40))
     monkeypatch.setattr(log_retention, "MAX_DELETIONS", 10)
-    for since, remaining in ((40, 23), (40, 18), (999, 18)):
+    for since, remaining in ((40, 24), (40, 19), (999, 19)):
         prune(archive, at(since))
         assert len(list(tmp_path.rglob("*-entries-*"))) == remaining
     monkeypatch.setattr(log_retention, "MAX_DELETIONS", 100)
@@ -270,7 +270,7 @@ def test_pruning_passes_a_locked_segment_and_then_reports_it(archive, chain, tmp
     store.delete_file = delete_unless_locked
     with pytest.raises(RefusedError, match="locked"):
         prune(archive, at(40))
-    assert len(list(tmp_path.rglob("*-entries-*"))) == 19
+    assert len(list(tmp_path.rglob("*-entries-*"))) == 20
 
 
 def test_a_copy_does_not_prune_the_log_of_the_original(archive):

@@ -101,9 +101,7 @@ def combine(context: Context) -> None:
     """Replace the chosen snapshot with the newest one that the key shares open, in a form that they unseal."""
     wanted = find_snapshot(context)
     usable = _unseal(context, _list_candidates(context), wanted)
-    found, used = _choose(context, wanted, usable)
-    if wanted.replay and found.moment < wanted.moment:
-        found, used = _add_log(context, wanted, found, used, usable)
+    found, used = _choose_with_log(context, wanted, usable)
     chosen = found.to_dict()
     if used:
         chosen = _apply_escrow(context, found, used.candidate)
@@ -179,10 +177,13 @@ def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) ->
     return _download(context, earlier[0].candidate.escrow.copy), None
 
 
-def _add_log(
-    context: Context, wanted: FetchResult, found: FetchResult, used: _Usable | None, usable: Sequence[_Usable]
+def _choose_with_log(
+    context: Context, wanted: FetchResult, usable: Sequence[_Usable]
 ) -> tuple[FetchResult, _Usable | None]:
-    """Improve a result of `_choose` with the log up to the change of the root key."""
+    """Return the result of `_choose`, with the log up to the change of the root key."""
+    found, used = _choose(context, wanted, usable)
+    if found.moment >= wanted.moment:
+        return found, used
     opener = used or next(one for one in usable if one.candidate.escrow.copy.entry.name == found.copy.entry.name)
     base = found if used else _download_source(context, wanted, opener)
     if base is None:
