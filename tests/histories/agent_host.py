@@ -10,12 +10,13 @@ import datetime
 import time
 from pathlib import Path
 
+CLOCK_STEP = 86400
 _true_time = time.time
 
 
 def read_clock():
     is_ahead = (Path.home() / "clock-ahead").exists()
-    return _true_time() + (86400 if is_ahead else 0)
+    return _true_time() + (CLOCK_STEP if is_ahead else 0)
 
 
 class SteppedDatetime(datetime.datetime):

@@ -22,6 +22,7 @@ from lab.seed import seed
 from lab.vault import VaultCluster
 from lab.writer import MOUNT
 
+from .agent_host import CLOCK_STEP
 from .ledger import Ledger, Marker
 
 VERSIONS = {"openbao": (binaries.OPENBAO, binaries.OPENBAO_2_7), "vault": (binaries.VAULT, binaries.VAULT_2_0)}
@@ -129,7 +130,7 @@ class Estate:
 
     def wait_archived(self, agent, timeout=10):
         """Return whether the agent reports every write until now. A disturbed agent need not."""
-        now = time.time() + 86400 * (agent.directory / "clock-ahead").exists()
+        now = time.time() + CLOCK_STEP * (agent.directory / "clock-ahead").exists()
         if agent.running and self.absent_since == math.inf:
             with suppress(LabError):
                 wait_for("the log is archived", lambda: now <= agent.read_metric("complete_until") < now + 999, timeout)

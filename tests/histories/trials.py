@@ -16,6 +16,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from lab.recovery import Recovery
 
+from .agent_host import CLOCK_STEP
+
 
 class ViolationError(Exception):
     """The message begins with the name of the rule and a colon."""
@@ -113,6 +115,9 @@ def _recover(estate, trial):
     plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
     if not plan.rc:
         trial.planned = _parse(re.findall(r"(?:Taken:|Log: replayed until) ([^\s,]+)", plan.output)[-1])
+        if trial.planned > time.time() and "in the future" in plan.output:
+            # The plan has warned about the date, so the operator corrects it.
+            trial.planned -= CLOCK_STEP
     run = recovery.run(key_shares=estate.ledger.choose_keys(trial))
     trial.changes = [*run.commands, *(objects.items() ^ estate.list_objects().items())]
     if estate.node.health() != 501:
