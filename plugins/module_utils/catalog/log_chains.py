@@ -5,9 +5,11 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Container, Sequence
 from contextlib import suppress
 
+from ..base.untrusted import sanitize
 from ..raft_log.archive import Archive, find_trusted_index, select
 from ..raft_log.chain import Member
 from ..raft_log.segments import SNAPSHOT, ArchiveError, Segment
@@ -29,7 +31,13 @@ class StoredChains:
     def _describe(self, notes: Sequence[Segment]) -> Chain:
         name = notes[0].chain
         bases = sorted(map(to_base, select(notes, SNAPSHOT)))
-        return Chain(int(name.partition("-")[0]), name, self.archive.read_owner(notes), bases)
+        chain = Chain(int(name.partition("-")[0]), name, self.archive.read_owner(notes), bases)
+        # The end only relates a chain to others.
+        end = self.archive.read_end(notes) if len(self.notes) > 1 else None
+        if end is None:
+            return chain
+        earlier_until = sanitize(end.details.get("earlier_until"), int) or math.inf
+        return chain._replace(ended_at=end.complete_until, earlier_until=earlier_until)
 
     def read_member(self, base: Base) -> Member | None:
         """Return the snapshot of a base, or None if its note is damaged."""

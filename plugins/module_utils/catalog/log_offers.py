@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from ..base.errors import FileError
+from ..base.errors import FileError, MixedClustersError
+from ..base.times import format_time
 from ..raft_log.archive import Archive, open_archive
 from ..raft_log.entries import DELETE, PUT, UnknownOperationError
 from ..raft_log.reading import Reading
@@ -73,6 +75,26 @@ def list_offers(
         offers += own
     offers.sort(key=lambda offer: not offer.archive.is_authenticated)
     return [offers[number] for number in timeline.choose([(one.start, one.reach) for one in offers], until)]
+
+
+def check_rival_log(found: FetchResult) -> None:
+    """Warn if the log shows a copy that the manifests do not. Raise MixedClustersError if it has later writes."""
+    archive, chosen, rival = open_archive(found.copy.store), describe_chosen(found), None
+    if archive.is_authenticated:
+        # The replay reports a log that cannot be read.
+        with suppress(FileError), isolate_store(found.copy.store):
+            chains = StoredChains(archive, archive.list_chains(), (), math.inf)
+            rival = chains.timeline.find_rival(chosen, identify(found.manifest or {}).restored_at)
+    if rival is None:
+        return
+    message = (
+        f"Two clusters with one name have archived their logs in {found.copy.store.label} simultaneously. One wrote "
+        f"from {format_time(rival.began_at)} to {format_time(rival.ended_at)}. {chosen.name} is from the other, which "
+        "began later. Request the right snapshot by name, or move the snapshots of the copy out of the store."
+    )
+    if rival.ended_at > chosen.taken_at:
+        raise MixedClustersError(f"Cannot choose a snapshot. {message}")
+    found.warnings.append(message)
 
 
 def _is_in_use(archive: Archive) -> bool:

@@ -55,12 +55,24 @@ class Base(NamedTuple):
 
 
 class Chain(NamedTuple):
-    """A chain. `began_at` is also its number, and its bases are sorted."""
+    """A chain. `began_at` is also its number, and its bases are sorted.
+
+    Attributes:
+        ended_at: the time of its last segment, or 0 if it is unknown.
+        earlier_until: the last time that the owner's chains had when this one began, or infinity if it is unknown.
+    """
 
     began_at: int
     name: str
     owner: str | None
     bases: Sequence[Base]
+    ended_at: float = 0
+    earlier_until: float = math.inf
+
+    def ran_beside(self, later: Chain) -> bool:
+        """Return whether this chain grew after a later one had begun, which takes two clusters with one name."""
+        has_grown = self.ended_at > max(later.earlier_until, later.began_at) + CLOCK_TOLERANCE
+        return has_grown and self.owner == later.owner and self.name < later.name
 
 
 class Span(NamedTuple):
@@ -130,8 +142,15 @@ class Timeline:
         return None
 
     def list_later(self, chain: Chain) -> list[Chain]:
-        """Return the chains that the same owner has begun since."""
-        return [one for one in self.chains if one.name > chain.name and one.owner == chain.owner]
+        """Return the chains that the same cluster has begun since."""
+        later = [one for one in self.chains if one.name > chain.name and one.owner == chain.owner]
+        return [one for one in later if not chain.ran_beside(one)]
+
+    def find_rival(self, snapshot: Snapshot, restored_at: float) -> Chain | None:
+        """Return an earlier chain that ran beside that of a snapshot, unless a recovery has replaced its cluster."""
+        own = self.find_chain(snapshot)
+        rivals = [one for one in self.chains if own and one.ran_beside(own) and one.began_at >= restored_at]
+        return max(rivals, key=lambda chain: chain.ended_at, default=None)
 
     def find_end(self, chain: Chain) -> float:
         """Return the time by which a later chain had replaced this one, or infinity."""

@@ -61,8 +61,10 @@ class Archive:
         """Return the newest chain of an owner, or of any, for its status or to continue it. None if there is none."""
         own = (notes for notes in self.list_chains() if owner is None or self.read_owner(notes) == owner)
         notes = next(own, None)
-        if not notes:
-            return None
+        return self.read_end(notes) if notes else None
+
+    def read_end(self, notes: Sequence[Segment]) -> Chain | None:
+        """Return the chain that has these notes, or None if its last segments are missing or damaged."""
         for segment in islice(self.iter_backward(notes[0].chain, notes[0].time), _MAX_DAMAGED_HEADS):
             try:
                 header = self.segments.read(segment)[0]

@@ -147,10 +147,18 @@ class Shipper:
                 "site": leadership.site,
                 "distrust": self.distrust,
                 "began_at": leadership.seen_at,
+                "earlier_until": self._read_earlier_end(leadership),
             }
             self._follow(self.archive.begin(snapshot.member, snapshot.term, self._rpo, details), leadership)
             self._named = self._known = snapshot.member
             self._report(f"Began a chain in {self.label} with {snapshot.member.name}.")
+
+    def _read_earlier_end(self, leadership: Leadership) -> float | None:
+        """Return the last time in this cluster's chains. If one of them passes it later, another cluster writes it."""
+        head = self.archive.read_head(leadership.owner)
+        if head is None or head.details.get("site") != leadership.site:
+            return None
+        return max(head.complete_until, head.details.get("earlier_until") or 0)
 
     def _follow(self, chain: Chain, leadership: Leadership) -> None:
         chain.rpo = self._rpo

@@ -67,6 +67,24 @@ def test_an_upgrade_within_the_log_is_the_version_of_the_result(cluster):
     assert cluster.fetch(cluster.times[2]).manifest["vault_version"] is None
 
 
+def test_the_log_shows_a_copy_with_the_same_name_and_nodes(cluster):
+    copy = Cluster(cluster.path, cluster.time)
+    for _write in range(9):
+        copy.apply(copy.put("logical/staging"))
+    name = copy.back_up()
+    copy.chain.details["earlier_until"] = cluster.time
+    copy.chain.append([], copy.time + 1)
+    cluster.ship()
+    cluster.ship()
+    with pytest.raises(MixedClustersError, match=f"Two clusters with one name .* {name}"):
+        cluster.fetch()
+
+    cluster.back_up()
+    end = cluster.ship()
+    found = cluster.fetch()
+    assert (cluster.has(found, 106), format_exact_time(found.moment)) == (True, end)
+
+
 def test_the_listing_promises_no_period_that_a_recovery_refuses(cluster):
     amend(cluster, cluster.back_up(named=False), cluster_id="other")
     with pytest.raises(MixedClustersError):

@@ -153,6 +153,8 @@ def test_a_break_begins_a_chain_with_a_new_snapshot(node, name):
     node.step()
     assert node.replayed(0) == []
     assert node.replayed(1) == node.entries[-1:]
+    earlier = node.archive.read_end(node.archive.list_chains()[-1])
+    assert node.archive.read_head().details["earlier_until"] == (None if name == "failover" else earlier.complete_until)
 
 
 def test_a_snapshot_from_before_the_entry_at_its_index_is_not_named(node):
