@@ -29,7 +29,7 @@ from ..base.errors import (
     VaultConfigError,
 )
 from ..base.run_lock import locked
-from ..base.untrusted import sanitize
+from ..base.untrusted import MAX_ITEMS, sanitize
 from ..catalog.clusters import advise
 from ..catalog.copies import MAX_CLOCK_SKEW, MAX_COMPARED
 from ..catalog.kit_record import check_kit
@@ -430,6 +430,9 @@ class _Run:
         self.line = self._trace(identify(manifest))
         self._record_line(manifest)
         manifest["flagged"] = self._get_flag_reason(info, origin)
+        misdated = {entry.name for upload in self.uploads for entry in upload.entries if entry.taken_at > taken_at}
+        if misdated and not manifest["flagged"]:
+            manifest["follows"] = sorted(misdated)[-MAX_ITEMS:]
         if self.settings.rpo:
             manifest["rpo_seconds"] = round(self.settings.rpo)
         # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared

@@ -15,7 +15,7 @@ from itertools import islice
 from ..base.errors import CustodesError, FileError, InvalidResponseError, ManifestError, RefusedError, StoreError
 from ..base.text import escape_line
 from ..base.times import CLOCK_TOLERANCE, parse_timestamp
-from ..base.untrusted import DataError
+from ..base.untrusted import DataError, sanitize
 from ..snapshot.archive import SnapshotReader
 from ..snapshot.manifest import Manifest, is_manifest
 from ..snapshot.names import UNKNOWN_TIME, is_snapshot_name, time_in_name
@@ -293,7 +293,8 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
 
     If a snapshot is dated in the future, the clock is wrong on this host or on the host that took the snapshot. The
     Raft index decides the order in that case, because it only increases. A future-dated snapshot sorts first if its
-    index is higher than the index of the newest snapshot with a plausible date. Otherwise, it sorts last.
+    index is higher than the index of the newest snapshot with a plausible date. Otherwise, it sorts last. It also
+    does if the backup of that snapshot has seen it, because a restore in between can have lowered the index.
     """
     sorted_copies = [copy for copy in copies if copy.entry.has_manifest or not verified_only]
     sorted_copies.sort(key=order, reverse=True)
@@ -304,8 +305,10 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
     index = next((value for value in map(_read_index, past) if value is not None), -1)
     newer: list[Copy] = []
     older: list[Copy] = []
+    seen = _read_followed(past[0])
     for copy in future:
-        (newer if (_read_index(copy) or 0) > index else older).append(copy)
+        is_newer = copy.entry.name not in seen and (_read_index(copy) or 0) > index
+        (newer if is_newer else older).append(copy)
     return [*newer, *past, *older, *sorted_copies[len(future) + len(past) :]]
 
 
@@ -335,6 +338,12 @@ def iter_valid_copies(
             on_skip(copy, f"It is flagged: {manifest['flagged']}.")
         elif manifest is not None:
             yield copy, manifest
+
+
+def _read_followed(copy: Copy) -> list[str]:
+    with suppress(FileError):
+        return list(sanitize((copy.manifest() or {}).get("follows"), [str]))
+    return []
 
 
 def _read_index(copy: Copy) -> int | None:

@@ -17,6 +17,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import list_store, sort_newest_first
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import (
     describe_kit,
@@ -431,6 +432,12 @@ class TestClock:
         store.add(NOW + 1000 * DAY, index=9000)
         store.add(NOW - DAY, index=9)
         assert world.run().result == "flagged"
+
+    def test_an_accepted_snapshot_follows_a_future_one_with_a_higher_index(self, world: World) -> None:
+        store = world.store("a")
+        future = store.add(NOW + DAY, index=9000)
+        world.run(accept_flagged=True)
+        assert [copy.entry.name for copy in sort_newest_first(list_store(store), NOW)] == [NAME, future]
 
 
 class TestConcurrentRuns:
