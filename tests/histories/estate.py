@@ -37,7 +37,7 @@ class Estate:
         self.has_log = mode == "log"
         self.name = secrets.token_hex(4)
         self.ledger, self.numbers = Ledger(), itertools.count()
-        self.seconds, self.abandoned = [], set()
+        self.seconds = []
         self.is_upgraded = self.is_agent_stopped = False
         self.absent_since = math.inf
         self.seal = self._create_seal() if seal_type == "transit" else {}
@@ -161,6 +161,9 @@ class Estate:
     def list_snapshots(self):
         manifests = (key for key in self.list_objects() if key.endswith("Z.snap.json"))
         return sorted(key.removesuffix(".json") for key in manifests if key.startswith("prod/prod-"))
+
+    def note_snapshots(self):
+        self.ledger.note_snapshots(self.list_snapshots(), time.time())
 
     def copy_disk(self, cluster, agent):
         storage = json.loads(cluster.nodes[0].config_file.read_text())["storage"]

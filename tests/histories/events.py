@@ -31,6 +31,7 @@ def restart(estate):
 
 def rekey(estate):
     estate.keys = tuple(backup.rekey(estate.admin, estate.keys, estate.product == "openbao")[:2])
+    estate.ledger.keys_changed_at = time.time()
 
 
 def rotate_root(estate):
@@ -39,12 +40,14 @@ def rotate_root(estate):
         rekey(estate)
     else:
         rotate_root_key(estate.cluster, estate.keys)
+        estate.ledger.keys_changed_at = time.time()
 
 
 def rotate_seal(estate):
     estate.kms.client().write(f"transit/keys/{estate.name}/rotate")
     # The server encrypts its root key again when it starts.
     restart(estate)
+    estate.ledger.keys_changed_at = time.time()
 
 
 def retire_seal(estate):
@@ -83,10 +86,12 @@ def prove(estate):
             estate.agent.run("raft-log", "--prove")
     with suppress(CustodesError):
         directory, login = estate.make_directory("proof"), {"token": estate.token}
-        _record, checks = run_proof(
+        started_at = time.time()
+        record, checks = run_proof(
             estate.lab, estate.cluster, estate.store, directory, login=login, key_shares=estate.keys
         )
-        if checks.get("escrow", {}).get("result") == "proven":
+        has_present_keys = started_at - record["source"]["age_seconds"] > estate.ledger.keys_changed_at
+        if has_present_keys and checks.get("escrow", {}).get("result") == "proven":
             trials.require_survival(estate, "seal_key_lost", "the assessment agrees with the proof")
 
 
@@ -190,13 +195,13 @@ def restore_by_hand(estate):
     estate.mark("abandoned")
     back_up(estate)
     estate.wait_archived(estate.agent)
-    estate.abandoned = set(estate.list_snapshots())
+    estate.note_snapshots()
     estate.node.kill()
     estate.ledger.fork(time.time(), names, is_by_hand=True)
     estate.restore(estate.cluster, snapshot)
     estate.mark("restored")
     back_up(estate)
-    trials.note_stored_branch(estate)
+    estate.note_snapshots()
     estate.seconds.append(pass_second())
 
 

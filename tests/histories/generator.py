@@ -32,6 +32,7 @@ REGRESSIONS = {
     "listing-of-two-clusters": "openbao shamir log foreign restart",
     "escrow-of-two-clusters": "openbao transit snapshots escrow clone_snapshot",
     "damaged-branch": "openbao transit log restart rewind damage_snapshot",
+    "abandoned-tomorrow": "openbao shamir snapshots step_clock restore_by_hand",
     "restored-copy": "openbao shamir snapshots clone_snapshot",
     "backup-after-rewind": "openbao shamir snapshots delete_mount delete_mount back_up rewind back_up",
 }

@@ -23,12 +23,12 @@ class Marker:
 
 @dataclass
 class Branch:
-    """Production's data between two restores. Before `stored_at`, nothing in the store shows that it exists."""
+    """Production's data between two restores. `snapshots` has the time by which each remaining one was stored."""
 
     began_at: float
     markers: list
     is_by_hand: bool = False
-    stored_at: float = math.inf
+    snapshots: dict = field(default_factory=dict)
 
 
 @dataclass
@@ -56,7 +56,7 @@ class Ledger:
     def __init__(self):
         self.branches = [Branch(0, [])]
         self.escrow_keys = ()
-        self.retired_at = 0
+        self.retired_at = self.keys_changed_at = 0
         self.damaged = []
 
     def get_branch(self, moment=math.inf):
@@ -81,6 +81,14 @@ class Ledger:
 
     def fork(self, moment, names, *, is_by_hand=False):
         self.branches.append(Branch(moment, self.look_up(names), is_by_hand))
+
+    def note_snapshots(self, names, now):
+        """A new snapshot is of the present branch. Retention can delete the last trace of a branch."""
+        new = set(names)
+        for branch in self.branches:
+            branch.snapshots = {name: at for name, at in branch.snapshots.items() if name in names}
+            new.difference_update(branch.snapshots)
+        self.get_branch().snapshots.update(dict.fromkeys(new, now))
 
     def judge(self, trial):
         if trial.found is not None:
@@ -111,7 +119,8 @@ class Ledger:
             if branch.began_at <= trial.until:
                 yield branch
                 may_be_unusable = trial.is_seal_lost or (branch.is_by_hand and skips_flagged)
-                if branch.stored_at < trial.until and not may_be_unusable:
+                is_stored = any(stored_at < trial.until for stored_at in branch.snapshots.values())
+                if is_stored and not may_be_unusable:
                     return
 
     def _judge_agreement(self, trial):

@@ -67,7 +67,7 @@ def _disturb(estate, names):
         if not name.startswith("clone"):
             seconds.append(estate.mark(name))
         estate.wait_archived(estate.agent)
-        trials.note_stored_branch(estate)
+        estate.note_snapshots()
         if "step_clock" not in (name, *lasting):
             _judge_metric(estate)
         lasting.pop(name, None)

@@ -51,18 +51,13 @@ def require_survival(estate, disaster, rule):
         raise ViolationError(f"{rule}: the verdict of {disaster} is '{row['verdict']}'. {row['why']}")
 
 
-def note_stored_branch(estate):
-    branch = estate.ledger.get_branch()
-    if branch.stored_at == math.inf and set(estate.list_snapshots()) - estate.abandoned:
-        branch.stored_at = time.time()
-
-
 def lose_cluster(estate, trials, *, carries_on=False):
     """Judge each trial on an empty node. Continue with the last recovery if `carries_on`, or else with the old disk."""
     assessed_at = time.time()
     rows = assess_disasters(estate)
     estate.agent.kill()
     estate.node.kill()
+    estate.note_snapshots()
     lost_at = time.time()
     disk = estate.node.data.rename(estate.make_directory("disk") / "data")
     listing = summarize_stores([open_store(estate.store)], 20, datetime.now(timezone.utc))
@@ -74,7 +69,6 @@ def lose_cluster(estate, trials, *, carries_on=False):
         require(estate.ledger.judge(trial), trial.output, f"Assessment: {row}", *listing["table"])
     if carries_on and trial.found:
         estate.ledger.fork(lost_at, trial.found)
-        estate.abandoned = set(estate.list_snapshots())
         estate.keys, estate.cluster.root_token = estate.ledger.get_keys(), estate.token
         (estate.agent.directory / "restored.json").write_text(json.dumps(note))
         shutil.rmtree(disk)
