@@ -307,7 +307,10 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
     older: list[Copy] = []
     seen = _read_followed(past[0])
     for copy in future:
-        is_newer = copy.entry.name not in seen and (_read_index(copy) or 0) > index
+        own_index = _read_index(copy)
+        # An idle cluster keeps its index, so a date that is not far off decides then.
+        wins_by_date = own_index in (None, index) and copy.entry.taken_at <= now + MAX_CLOCK_SKEW
+        is_newer = copy.entry.name not in seen and (wins_by_date or (own_index or 0) > index)
         (newer if is_newer else older).append(copy)
     return [*newer, *past, *older, *sorted_copies[len(future) + len(past) :]]
 
