@@ -323,7 +323,9 @@ def serve():
     ],
     ids=["env with a subshell and a child shell", "options", "python"],
 )
-def test_real_script_on_a_connection(serve, tmp_path, text, count):
+def test_real_script_on_a_connection(serve, tmp_path, monkeypatch, text, count):
+    # Otherwise, the machine's other processes count as hidden, and are scanned too.
+    monkeypatch.setattr(processes.hiding, "list_recent_pids", lambda _proc: [])
     script = tmp_path / "agent"
     script.write_text(text)
     script.chmod(0o700)
