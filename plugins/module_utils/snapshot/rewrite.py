@@ -154,9 +154,12 @@ def unpack_snapshot(source: Path, sha256: str, directory: Path) -> Iterator[Unpa
     with ExitStack() as stack:
         # Not through base/: the files have no names.
         files: list[IO[bytes]] = [stack.enter_context(tempfile.TemporaryFile(dir=directory)) for _part in range(_PARTS)]
-        with open_snapshot(source, sha256) as snapshot:
-            unpacked = UnpackedSnapshot(snapshot, files)
-        yield unpacked
+        yield _unpack(source, sha256, files)
+
+
+def _unpack(source: Path, sha256: str, files: list[IO[bytes]]) -> UnpackedSnapshot:
+    with open_snapshot(source, sha256) as snapshot:
+        return UnpackedSnapshot(snapshot, files)
 
 
 def rewrite(
