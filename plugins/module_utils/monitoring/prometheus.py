@@ -10,7 +10,7 @@ import re
 import ssl
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import urlencode
 
 from ..base import durations
@@ -36,14 +36,23 @@ _RULE = {
     "keepFiringFor": float,
     "labels": {str: str},
     "annotations": {str: str},
+    "health": str,
+    "lastError": str,
+    "alerts": [{"labels": {str: str}, "state": str, "activeAt": str}],
 }
 _MAX_NAMED_TARGETS = 10
 _DATA = {
-    "groups": [{"file": str, "rules": [_RULE]}],
+    "groups": [{"file": str, "interval": float, "rules": [_RULE]}],
     "activeTargets": [
-        {"labels": {str: str}, "scrapeInterval": str, "scrapePool": str, "lastError": str, "lastScrape": str}
+        {
+            "labels": {str: str},
+            **dict.fromkeys(
+                ("scrapeInterval", "scrapeTimeout", "scrapePool", "scrapeUrl", "lastError", "lastScrape"), str
+            ),
+        }
     ],
-    "result": [{"metric": {str: str}}],
+    "activeAlertmanagers": [{"url": str}],
+    "result": [{"metric": {str: str}, "value": list}],
     "yaml": str,
     "reloadConfigSuccess": bool,
 }
@@ -154,13 +163,27 @@ class ConfigStatus:
 
 @dataclass(frozen=True)
 class Target:
-    """An active scrape target. `pool` is its job_name. `error` and `scraped_at` describe its last scrape."""
+    """An active scrape target. `pool` is its job_name. `error` and `scraped_at` describe its last scrape.
+
+    The query of `url` may contain a secret. `interval` and `timeout` are seconds, or the defaults before Prometheus 2.30.
+    """
 
     job: str
     instance: str
     pool: str
     error: str
     scraped_at: float
+    url: str = field(default="", repr=False)
+    interval: float = 60
+    timeout: float = 10
+    labels: Mapping[str, str] = field(default_factory=dict, compare=False)
+
+
+class Sample(NamedTuple):
+    """A series and its present value."""
+
+    labels: dict[str, str]
+    value: float
 
 
 class Prometheus:
@@ -176,15 +199,40 @@ class Prometheus:
         self._url = url
         self._formatted: dict[str, str] = {}
 
+    def get_flags(self) -> Mapping[str, Any]:
+        """Return the options of the command line, with their defaults. Raises AlertingError."""
+        return self._get("/api/v1/status/flags")
+
+    def get_runtime(self) -> Mapping[str, Any]:
+        """Return the runtime information, such as ``startTime``. Raises AlertingError."""
+        return self._get("/api/v1/status/runtimeinfo")
+
+    def list_groups(self) -> list[Mapping[str, Any]]:
+        """Return the rule groups in the format of the API. Raises AlertingError."""
+        return list(self._get("/api/v1/rules").get("groups") or [])
+
+    def list_alertmanagers(self) -> list[str]:
+        """Return the addresses that get the alerts, as Prometheus sees them. Raises AlertingError."""
+        active = self._get("/api/v1/alertmanagers").get("activeAlertmanagers") or []
+        return sorted({re.sub(r"/api/v\d/alerts$", "", one.get("url") or "") for one in active})
+
+    def query(self, expression: str) -> list[Sample]:
+        """Return the result of an instant query, without native histograms. Raises AlertingError."""
+        rows = self._get("/api/v1/query?" + urlencode({"query": expression, "timeout": "10s"})).get("result") or []
+        try:
+            return [Sample(row.get("metric") or {}, float(row["value"][1])) for row in rows if row.get("value")]
+        except (IndexError, TypeError, ValueError):
+            raise AlertingError(f"{self._url}/api/v1/query returned a value that is not a number.") from None
+
     def is_lifecycle_enabled(self) -> bool:
         """Return whether Prometheus accepts reload requests over HTTP. Raises AlertingError."""
-        return bool(self._get("/api/v1/status/flags").get("web.enable-lifecycle") == "true")
+        return bool(self.get_flags().get("web.enable-lifecycle") == "true")
 
     def get_config_status(self) -> ConfigStatus:
         """Return the loaded configuration's state and rules. Raises AlertingError."""
-        runtime = self._get("/api/v1/status/runtimeinfo")
+        runtime = self.get_runtime()
         rules: dict[str, list[Rule]] = {}
-        for group in self._get("/api/v1/rules").get("groups") or []:
+        for group in self.list_groups():
             rules.setdefault(group.get("file") or "", []).extend(map(_parse_rule, group.get("rules") or []))
         return ConfigStatus(
             _parse_timestamp(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), rules
@@ -254,7 +302,7 @@ class Prometheus:
 
     def get_config_path(self) -> str:
         """Return the path of the configuration, as Prometheus sees it. Raises AlertingError."""
-        return str(self._get("/api/v1/status/flags").get("config.file") or "")
+        return str(self.get_flags().get("config.file") or "")
 
     def reload(self) -> None:
         """Reload Prometheus over HTTP. Raises AlertingError if it rejects the request or the configuration."""
@@ -322,7 +370,17 @@ def _parse_target(target: Mapping[str, Any]) -> Target:
     # The error can quote the URL, whose parameters may contain a secret.
     error = re.sub(r'\?[^\s"]+', "", target.get("lastError") or "")
     scraped_at = _parse_timestamp(target.get("lastScrape")) or 0
-    return Target(*_identify(target.get("labels") or {}), target.get("scrapePool") or "", error, scraped_at)
+    labels = target.get("labels") or {}
+    return Target(
+        *_identify(labels),
+        target.get("scrapePool") or "",
+        error,
+        scraped_at,
+        url=target.get("scrapeUrl") or "",
+        interval=parse_duration(target.get("scrapeInterval") or "1m"),
+        timeout=parse_duration(target.get("scrapeTimeout") or "10s"),
+        labels=labels,
+    )
 
 
 def _parse_timestamp(text: str | None) -> float | None:
