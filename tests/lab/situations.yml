@@ -179,6 +179,13 @@ situations:
     series:
       'alertmanager_notification_requests_failed_total{integration="webhook"}': ["+0", "+1", "+0.1 +0"]
 
+  - alert: GrafanaDown
+    fault: Grafana stops
+    near_miss: Three scrapes fail
+    job: grafana
+    series:
+      up: [1, 0, "0 0 0 1"]
+
   - alert: VaultDown
     fault: A node stops
     near_miss: Two scrapes fail

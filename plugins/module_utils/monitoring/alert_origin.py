@@ -9,7 +9,7 @@ from __future__ import annotations
 _COMMON_NAMES = (
     "AlertmanagerClusterOutOfSync|AlertmanagerDeliveryFailing|AlertmanagerDown|CertificateAuthorityExpiring|"
     "CertificateExpiring|CertificateNotReady|CertificateRenewalFailing|FilesystemAlmostFull|FilesystemFillingUp|"
-    "HostClockNotSynchronized|HostClockSkew|LogPipelineDeadLetterLimit|LogPipelineDeadLetters|"
+    "GrafanaDown|HostClockNotSynchronized|HostClockSkew|LogPipelineDeadLetterLimit|LogPipelineDeadLetters|"
     "LogPipelineDiskFull|LogPipelineDiskLow|LogPipelineDown|LogPipelineInputSilent|LogPipelineInputStalled|"
     "LogPipelineOutputMissing|LogPipelinePrimaryLagging|LogPipelineQueueFilling|LogPipelineRecordsDropped|"
     "LogPipelineRetrying|LogPipelineSecondaryLagging|LogPipelineUploadFailing|LokiCanaryMissingEntries|"
@@ -29,7 +29,7 @@ _DISTINCT_NAMES = (
     "VaultRestoreTestStale|VaultSnapshotDestinationFailed|VaultSnapshotFailed|VaultSnapshotMetricsMissing|"
     "VaultSnapshotShrinking|VaultSnapshotStale|VaultStandbySiteLagging"
 )
-_COMPONENTS = "alertmanager|certificates|fluent_bit|loki|prometheus|vault"
+_COMPONENTS = "alertmanager|certificates|fluent_bit|grafana|loki|prometheus|vault"
 
 COLLECTION_ALERTS = (
     (f'alertname=~"{_COMMON_NAMES}"', f'component=~"{_COMPONENTS}"'),

@@ -18,7 +18,7 @@ DEFAULT_COMPONENT = "prometheus"
 # PromQL strings without escaping.
 _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*\Z")
 _JOB_NAME = re.compile(r"[a-zA-Z0-9_.:/-]+\Z")
-_JOB_MATCHER = re.compile(r'\bjob(=~?)"([^"]*)"')
+_JOB_MATCHER = re.compile(r'\bjob(=~?) ?"([^"]*)"')
 # Labels that route alerts or distinguish them. A rule fails if two of its alerts get the same labels.
 _RESERVED = frozenset(
     {"alertname", "severity", "component", "prometheus", "instance", "job", "namespace", "pod", "name", "route"}
@@ -119,6 +119,8 @@ def _customize_rule(
 def _rename_jobs(expression: str, job_names: Mapping[str, str]) -> str:
     def matcher(match: re.Match[str]) -> str:
         names = [name for job in match[2].split("|") for name in get_names(job, job_names)]
+        if names == match[2].split("|"):
+            return match[0]
         if match[1] == "=" and len(names) == 1:
             return f'job="{names[0]}"'
         # The dot is the only character in a job name that is special in regular expressions.

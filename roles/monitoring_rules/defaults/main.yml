@@ -8,7 +8,7 @@ monitoring_rules_install: false
 
 # Components that this Prometheus monitors, in addition to Prometheus itself. On a secondary server that monitors the primary,
 # [alertmanager] is enough.
-monitoring_rules_components: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
+monitoring_rules_components: "{{ __monitoring_rules_defaults.components }}"
 # Name of this Prometheus server. It is added as a label to the Watchdog alert. Each Prometheus has its own heartbeat.
 monitoring_rules_name: "{{ inventory_hostname }}"
 # Your job names, if they differ from the role's: {vault: vault-prod, node: node-exporter}.

@@ -61,10 +61,10 @@ groups:
       # the job. It forgets a job without a `cluster` label when the targets get that label.
       - record: security:job_targets:count
         expr: >-
-          count by (cluster, job) (up{
-          job=~"prometheus|alertmanager|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"})
-          or 0 * max by (cluster, job) (last_over_time(security:job_targets:count{
-          job=~"prometheus|alertmanager|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"}
+          count by (cluster, job) (up{job=~
+          "prometheus|alertmanager|grafana|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"})
+          or 0 * max by (cluster, job) (last_over_time(security:job_targets:count{job=~
+          "prometheus|alertmanager|grafana|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"}
           [1d]))
           unless on (job) security:job_targets:expected
           unless on (cluster, job) count by (job) (up)
@@ -202,8 +202,8 @@ groups:
       # The third outage is the fifth change of `up`. The start time reveals restarts between two scrapes.
       - alert: MonitoringTargetFlapping
         expr: >-
-          changes(up{
-          job=~"prometheus|alertmanager|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"}
+          changes(up{job=~
+          "prometheus|alertmanager|grafana|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"}
           [10m]) >= 2 * (3) - 1
           or changes(probe_success{job="loki-ready"}[10m]) >= 2 * (3) - 1
           or changes(process_start_time_seconds{job=~"prometheus|alertmanager|vault|loki|cert-manager|spire-server|spire-agent"}[10m]) >= (3)
@@ -468,6 +468,16 @@ groups:
             Requests to receivers of the type {{ $labels.integration }} fail repeatedly. Alertmanager keeps retrying for as long as the alert fires.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-delivery-failing.md
 
+      # Grafana is optional, so the rule has no absent(). MonitoringTargetVanished reports a target that has disappeared.
+      - alert: GrafanaDown
+        expr: up{job="grafana"} == 0
+        for: 30s
+        labels: {severity: critical, component: grafana}
+        annotations:
+          summary: Grafana on {{ $labels.instance }} is down.
+          description: Prometheus cannot scrape Grafana. While Grafana is down, it shows no dashboards and evaluates none of its own alert rules.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/grafana-down.md
+
       # Status code 0 means that the probe got no response. Standby nodes return 429, 472 or 473, and count as up.
       - alert: VaultDown
         expr: >-
@@ -604,10 +614,13 @@ groups:
             files were rotated away.{{ else }}There is no target in the job {{ $labels.job }}.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
 
+      # A Fluent Bit that has never had one of the two aliases was configured by another tool, and is not expected to have them.
       - alert: LogPipelineOutputMissing
         expr: >-
           up{job="fluent-bit"} == 1 unless on (cluster, job, instance)
           count by (cluster, job, instance) (fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary"}) >= 2
+          and on (cluster, job, instance) (last_over_time(fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary"}[1h])
+          or last_over_time(ALERTS{alertname="LogPipelineOutputMissing", alertstate="firing"}[1h]))
         for: 1m
         keep_firing_for: 30s
         labels: {severity: warning, component: fluent_bit}

@@ -23,8 +23,7 @@ argument_specs:
           needs only V(alertmanager).
         type: list
         elements: str
-        choices: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
-        default: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
+        choices: [alertmanager, grafana, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
       monitoring_rules_name:
         description: >-
           Name of this Prometheus server. It is added as a label to the Watchdog alert. The default is the inventory

@@ -1,4 +1,6 @@
 ---
+__monitoring_rules_defaults:
+  components: [alertmanager, grafana, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
 __monitoring_rules_root: "{{ role_path | dirname }}"
 # Each set of rules has one source file. Rules for other roles are stored in the role that writes their metrics.
 __monitoring_rules_sources:

@@ -1662,6 +1662,7 @@ tests:
       - {series: 'alertmanager_config_hash{job="alertmanager", namespace="a", instance="m1"}', values: 1x2}
       - {series: 'alertmanager_config_hash{job="alertmanager", namespace="b", instance="m2"}', values: 2x2}
       - {series: 'up{job="fluent-bit", cluster="b", instance="f"}', values: 1x2}
+      - {series: 'fluentbit_output_proc_records_total{job="fluent-bit", cluster="b", instance="f", name="primary"}', values: 0+9x60}
       - {series: 'fluentbit_output_proc_records_total{job="fluent-bit", cluster="a", instance="f", name="primary"}', values: 1x2}
       - {series: 'fluentbit_output_proc_records_total{job="fluent-bit", cluster="a", instance="f", name="secondary"}', values: 1x2}
     alert_rule_test:
