@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from dataclasses import asdict, replace
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from typing import Any
 
 import pytest
@@ -544,3 +544,11 @@ def test_data_that_may_have_another_source_is_never_set_aside(nodes, facts):
 def test_a_leader_that_died_during_the_restore_is_named_if_its_data_cannot_be_set_aside(facts):
     (problem,) = decide([DIED, *MAJORITY], **{**SPLIT, **facts}).problems
     assert "during the restore" in problem
+
+
+@pytest.mark.parametrize("replay", [False, True])
+def test_summary_has_no_negative_age(replay: bool) -> None:
+    tomorrow = (NOW + timedelta(days=1)).isoformat()
+    dates = {"replay": {"recovered_to": tomorrow}} if replay else {"taken_at": tomorrow}
+    inputs = replace(BASE_INPUTS, snapshot={**SNAPSHOT, **dates})
+    assert f"{tomorrow}, 1 d 0 h in the future." in "\n".join(describe_plan(inputs, plan(BASE_INPUTS), NOW))

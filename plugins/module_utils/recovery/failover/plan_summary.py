@@ -52,7 +52,7 @@ def _list_steps(plan: SitePlan, site: str, old_site: str, age: str) -> Iterator[
     if plan.to_start and not case.is_planned:
         yield start
     if isinstance(case, RestoreStaged) and case.staged:
-        yield f"restore {case.staged['name']} ({age} old, staged on {case.staged['host']}) on {site}"
+        yield f"restore {case.staged['name']} (taken {age}, staged on {case.staged['host']}) on {site}"
     elif case.restores:
         yield f"restore the snapshot on {site}"
     if promotes_copy(case):

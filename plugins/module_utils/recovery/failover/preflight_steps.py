@@ -20,7 +20,7 @@ from ..engine.context import Context
 from ..engine.facts import Failover
 from ..engine.operations import get_host, make_timestamp, read_ca
 from ..engine.run import Operation
-from ..report.summary import duration
+from ..report.summary import describe_age
 from . import leader_checks
 from .cases import AlreadyActive, MoveVotes, Promote, promotes_copy, takes_last_snapshot
 from .observation import observe_sites
@@ -95,7 +95,7 @@ def plan(context: Context) -> None:
     context.run.seal_type = found.seal_type
     context.run.key_threshold = found.key_threshold if _unseals_nodes(sites, found) else 0
     progress.needs_age_key = asks_for_age_key(context)
-    lines = describe(found, settings.failover_to, duration(get_staged_age(context)))
+    lines = describe(found, settings.failover_to, describe_age(get_staged_age(context)))
     lines += describe_choice(context)
     for member in sites.target:
         seal = member.report["seal"]

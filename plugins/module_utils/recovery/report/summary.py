@@ -86,6 +86,13 @@ def duration(seconds: float | None) -> str:
     return f"{hours} h {minutes} min" if hours else f"{minutes} min {rest} s"
 
 
+def describe_age(seconds: float | None) -> str:
+    """Return an age as text, such as ``5.0 s ago``. A wrong clock can make it negative."""
+    if seconds is None:
+        return "at an unknown time"
+    return f"{duration(-seconds)} in the future" if seconds < 0 else f"{duration(seconds)} ago"
+
+
 def step_detail(step: Step) -> str:
     """Return the details of a step as text. Empty values are omitted."""
     detail = step["detail"]

@@ -13,7 +13,7 @@ from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
 from ...vault.health import NodeState
 from ..report.record import RecoveryRecord
-from ..report.summary import duration
+from ..report.summary import describe_age
 from .plan import Plan, PlanInputs
 
 READ_TIMEOUT = 30
@@ -44,7 +44,7 @@ def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime, check_mode: boo
 def describe_recovered(record: RecoveryRecord, now: datetime) -> list[str]:
     """Return the message for an operator who reruns the completed recovery described by this record."""
     message = (
-        f"Nothing to do: this cluster was recovered from this snapshot {_format_age(record['finished_at'], now)} ago, "
+        f"Nothing to do: this cluster was recovered from this snapshot {_format_age(record['finished_at'], now)}, "
         f"by {record['operator']}. Every node serves requests. This run did not check the data. To restore the "
         "snapshot again and lose all newer data, set vault_recovery_confirm to the name of the cluster."
     )
@@ -59,7 +59,7 @@ def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]
     if "replay" in snapshot:
         yield f"Taken: {snapshot['taken_at']}"
     elif taken_at := snapshot.get("taken_at"):
-        yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data written since then will be lost."
+        yield f"Taken: {taken_at}, {_format_age(taken_at, now)}. Data written since then will be lost."
     else:
         yield "Taken: unknown. Data written since the snapshot will be lost."
     yield from describe_log(snapshot, now)
@@ -76,7 +76,7 @@ def describe_log(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]:
     """Yield how far the archived Raft log is replayed, and why not further."""
     if replay := snapshot.get("replay"):
         moment = replay["recovered_to"]
-        yield f"Log: replayed until {moment}, {_format_age(moment, now)} ago. Data written since then will be lost."
+        yield f"Log: replayed until {moment}, {_format_age(moment, now)}. Data written since then will be lost."
     yield from snapshot.get("log_notes", ())
 
 
@@ -146,4 +146,4 @@ def _describe_server(node: NodeState) -> str:
 
 
 def _format_age(time: str, now: datetime) -> str:
-    return duration((now - datetime.fromisoformat(time)).total_seconds())
+    return describe_age((now - datetime.fromisoformat(time)).total_seconds())
