@@ -161,6 +161,12 @@ stopped:
   returned: if the module fails and O(stop_condition) was met
   type: bool
   sample: true
+would_stop:
+  description: Reason why O(stop_condition) would prevent the injection now, or an empty string.
+  returned: in check mode, for an injection with O(stop_condition)
+  type: str
+  version_added: 1.3.0
+  sample: "an unexpected alert is firing: VaultDown (instance=vault-1:8200)"
 """
 
 from pathlib import Path
@@ -235,9 +241,8 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     condition = stop_condition.StopCondition(settings, options["kubernetes"]) if settings else None
     if not module.check_mode:
         return injector.inject(fault, options["rollback_after"], options["wait"], condition)
-    if condition:
-        condition.check_reachable()
-    return {"changed": injector.would_inject(fault), "fault": None}
+    prediction = {"would_stop": condition.describe_standing()} if condition else {}
+    return {"changed": injector.would_inject(fault), "fault": None, **prediction}
 
 
 def _from_options(options: dict[str, Any]) -> Fault:

@@ -103,6 +103,7 @@ def test_nothing_is_injected_blindly_or_during_an_alert(
     for check in (True, False):
         assert "must query Alertmanager" in fault.fails(check=check, stop_condition={"urls": [DEAD]})["msg"]
     fire(alertmanager, "VaultDown")
+    assert "VaultDown" in fault(check=True)["would_stop"]
     result = fault.fails()
     assert (result["stopped"], result["msg"]) == (
         True,

@@ -5,7 +5,9 @@
 
 from __future__ import annotations
 
+from ..base.text import escape_line
 from .data_loss import judge_loss
+from .part import WOULD_ABORT
 from .record import FAILED, PASSED
 from .settings import Json, Settings
 
@@ -28,6 +30,7 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
     if loss := judge_loss(record):
         summary.append(f"{loss.verdict}: Lose at most {loss.objective:g} s of data (vault_rpo)")
     summary += [f"not drilled: {part} needs {', '.join(names)}" for part, names in settings.not_drilled.items()]
+    summary += _warn_of_aborts(record)
     if outcome["report"].get("changed"):
         summary.append(f"Report: {settings.records}/report.html")
     summary += [f"Hash for the ticket: {record['sha256']}", file]
@@ -43,6 +46,13 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
     ping = has_heartbeat and (not passed or set(settings.wanted_parts) <= set(settings.scope))
     failure = "" if passed else _explain(record, outcome["summaries"], file)
     return {"summary": summary, "ping": ping, "passed": passed, "failure": failure}
+
+
+def _warn_of_aborts(record: Json) -> list[str]:
+    deviations = dict.fromkeys(text for part in record["parts"] for text in part.get("deviations", ()))
+    reasons = [escape_line(text) for text in deviations if text.startswith(WOULD_ABORT)]
+    advice = "Resolve that before the drill. To accept an alert, silence it, or add it to dr_drill_abort_ignore."
+    return [f"WARNING: {_end_sentence(reason)} {advice}" for reason in reasons]
 
 
 def _explain(record: Json, summaries: Json, file: str) -> str:

@@ -18,6 +18,9 @@ from .earlier import without_earlier_keys
 Result = dict[str, Any]
 """The result of a drill part so far, in the format that `Drill.finish_part` expects."""
 
+WOULD_ABORT = "A drill would abort now: "
+"""The beginning of a deviation of a rehearsal. It is no failure, because the alert may end before the drill."""
+
 _MAX_REASON_LENGTH = 10_000
 _EARLY_ROLLBACK_MESSAGES = {
     "timer": "The rollback timer rolled the fault back before the part was finished. The measured value is invalid.",

@@ -138,7 +138,12 @@ class Settings:
     @property
     def affects_production(self) -> bool:
         """Whether the drill stops something, and so needs a window and a confirmation."""
-        return self.mode == "drill" and any(part not in _STOP_NOTHING for part in self.scope)
+        return self.mode == "drill" and self.has_stopping_part
+
+    @property
+    def has_stopping_part(self) -> bool:
+        """Whether a drill of the selected parts would stop something."""
+        return any(part not in _STOP_NOTHING for part in self.scope)
 
     def list_missing(self, part: str) -> list[str]:
         """Return the full names of the variables that a part still needs."""

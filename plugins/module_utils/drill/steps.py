@@ -15,7 +15,7 @@ from ..base.errors import DrillError
 from . import failover_steps, isolated_node, log_steps, results, vault_steps
 from .fault_options import read_ca
 from .fields import ACCEPTED, DELIVERED, DELIVERY
-from .part import describe_real_alerts, merge_fault, skip_reason
+from .part import WOULD_ABORT, describe_real_alerts, merge_fault, skip_reason
 from .procedure import Code, Step
 from .running_part import RunningPart, require_success
 from .settings import PARTS, Json
@@ -28,11 +28,14 @@ _SCAN_SUMMARY = re.compile("^(?:Log store|Webhooks|NOT SCANNED|.*Next attempt in
 
 
 def observe(part: RunningPart) -> None:
-    """Note what a killed drill has left. Skip the part if the window has ended or a real alert is firing."""
+    """Note what a killed drill has left. Skip the part if the window has ended or a real alert is firing.
+
+    A rehearsal only notes such an alert.
+    """
     settings = part.settings
     part.progress.has_leftovers = vault_steps.state_file(part).exists()
-    pages = settings.mode == "drill" and part.name == "alerting"
-    if not settings.affects_production and not pages:
+    yields_to_alerts = settings.has_stopping_part or part.name == "alerting"
+    if not yields_to_alerts or not settings.alertmanagers:
         return
     earlier = PARTS[: PARTS.index(part.name)]
     has_injected = not part.progress.dry_run and any(settings.fault(name) for name in settings.scope if name in earlier)
@@ -47,8 +50,18 @@ def observe(part: RunningPart) -> None:
         reason = skip_reason(settings.window["end"], firing, datetime.fromtimestamp(part.clock(), timezone.utc))
     else:
         reason = describe_real_alerts(firing)
-    part.progress.skipped = bool(reason)
-    part.record({"skip_reason": reason})
+    if settings.mode == "drill":
+        part.progress.skipped = bool(reason)
+        part.record({"skip_reason": reason})
+    else:
+        _note_abort(part, reason)
+
+
+def _note_abort(part: RunningPart, reason: str) -> None:
+    """Note only the first reason, as a drill does."""
+    is_noted = any(text.startswith(WOULD_ABORT) for text in part.result.get("deviations", ()))
+    if reason and not is_noted:
+        part.record({"deviations": [WOULD_ABORT + reason]})
 
 
 def run(part: RunningPart, step: Step, outcome: Json) -> Json:
@@ -61,6 +74,7 @@ def run(part: RunningPart, step: Step, outcome: Json) -> Json:
 def _record_fault(part: RunningPart, step: Step, outcome: Json) -> None:
     if step.state == "injected" and not outcome.keys() & {"fault", "stopped"}:
         raise DrillError(outcome.get("msg") or "Cannot inject the fault: its host is unreachable.")
+    _note_abort(part, outcome.get("would_stop", ""))
     part.result = merge_fault(part.result, {**outcome, "host": step.host, "state": step.state})
     if "stop_reason" in part.result and step.code is not Code.ENSURE_ROLLED_BACK:
         raise DrillError(part.result["failure_reason"])

@@ -90,13 +90,18 @@ class StopCondition:
 
     def start(self) -> None:
         """Raise StoppedError if an unexpected alert fires already, and DrillError if no Alertmanager responds."""
+        if reason := self.describe_standing():
+            raise StoppedError(f"Nothing was injected: {reason}.")
+
+    def describe_standing(self) -> str:
+        """Return the reason not to inject the fault, or "". Raises DrillError if no Alertmanager responds."""
         self.check_reachable()
         try:
             answers = self._ask_each(inhibited=False)
         except AlertingError as error:
             raise DrillError(f"Nothing was injected: {error}") from None
-        if firing := set().union(*answers.values()):
-            raise StoppedError(f"Nothing was injected: {_describe(firing)}.")
+        firing = set().union(*answers.values())
+        return _describe(firing) if firing else ""
 
     def poll(self) -> str:
         """Return the reason to end the fault, or an empty string."""

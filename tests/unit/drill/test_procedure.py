@@ -75,6 +75,35 @@ def test_only_a_part_after_a_fault_waits_for_alerts_to_resolve(name, wait):
 
 
 @pytest.mark.parametrize(
+    "answer", [{"alerts": [{"labels": {"alertname": "Down"}}]}, {"msg": "refused"}, {"alerts": []}]
+)
+@pytest.mark.parametrize("parts", [["vault"], ["alerting"], ["vault", "logs"]])
+def test_a_rehearsal_names_what_aborts_the_drill_and_continues(parts, answer):
+    drill = running(parts[0], lambda *_call: answer, parts=parts)
+    rehearsal = running(parts[0], lambda *_call: answer, DRY, parts=parts, mode="rehearsal", window={})
+    steps.observe(drill)
+    steps.observe(rehearsal)
+    assert (rehearsal.calls, rehearsal.progress.skipped) == (drill.calls, False)
+    warnings = list_warnings(rehearsal)
+    assert len(warnings) == drill.progress.skipped
+    assert all(drill.result["skip_reason"] in warning for warning in warnings)
+
+
+def test_a_rehearsal_names_an_alert_that_only_the_host_of_the_fault_sees():
+    part = running("logs", progress=DRY, mode="rehearsal", alertmanagers=[])
+    steps.observe(part)
+    steps.run(part, Step(Code.CHECK_FAULT, state="injected"), {"fault": None, "would_stop": "Down fires"})
+    assert "Down fires" in list_warnings(part)[0]
+
+
+def list_warnings(part):
+    parts = [{"name": "logs", "title": "", "verdict": "passed", **part.result}] * 2
+    record = {"mode": "rehearsal", "verdict": "passed", "sha256": "", "parts": parts}
+    outcome = {"record": {"record": record, "record_file": ""}, "report": {}, "signatures": {}}
+    return [line for line in conclude(part.settings, outcome, False)["summary"] if line.startswith("WARNING")]
+
+
+@pytest.mark.parametrize(
     ("name", "step", "outcome", "answer", "named"),
     [
         ("logs", Step(Code.INJECT, state="injected"), {"msg": "No effect."}, {}, "No effect"),
