@@ -132,6 +132,8 @@ class Node:
         return log.read_text().count("Accepted publickey") if log.exists() else 0
 
     def stop(self):
+        for master in filter(Path.is_socket, self.directory.iterdir()):
+            subprocess.run(["ssh", "-F", "none", "-S", master, "-O", "exit", "node"], capture_output=True, check=False)
         self.server.shutdown()
         self.server.server_close()
 
@@ -261,7 +263,7 @@ def test_an_address_that_the_inventory_lacks(node):
 
 
 def test_the_login_of_ansible_is_reused(node):
-    host = node.start_task(SHARED.replace("2s", "5s"))
+    host = node.start_task(SHARED.replace("2s", "1h"))
     command = [Path(sys.executable).with_name("ansible"), "node", "-i", "node,", "-m", "raw", "-a", "true"]
     subprocess.run([*command, "-e", json.dumps(host)], stdin=subprocess.DEVNULL, capture_output=True, check=True)
     node.block(socket.timeout())
