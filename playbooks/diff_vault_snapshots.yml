@@ -3,7 +3,7 @@
 #
 #   ansible-playbook custodes.security_dr.diff_vault_snapshots -e @recovery.yml --ask-vault-pass -e vault_diff_old=2026-11-23T12:00:00Z
 #
-# vault_diff_old, vault_diff_new  A name, a URL, an absolute path, or a time that selects the newest snapshot before it. Default: previous and latest.
+# vault_diff_old, vault_diff_new  A name, a URL, a path, or a time that selects the newest snapshot before it. Default: previous and latest.
 # vault_diff_depth  storage (default) needs no key. objects restores both snapshots, and also names KV version 2 secrets.
 # vault_diff_json  Set to true to print all differences as JSON instead of the table.
 # vault_store, vault_secrets_node, vault_secrets_paths  Same as in recover_vault_secrets. Only the depth objects needs the last two.

@@ -90,6 +90,11 @@
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
     __vault_escrow_entered_shares: "{{ hostvars['localhost'].__vault_escrow_prompt.user_input | default('') | custodes.security_dr.key_shares('the answer') }}"
     __vault_escrow_remote: "{{ inventory_hostname != 'localhost' }}"
+    __vault_escrow_paths:
+      vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
+      work_directory: "{{ vault_escrow_work_directory | default('') }}"
+    __vault_escrow_node: >-
+      {{ __vault_escrow_paths if __vault_escrow_remote or __vault_sandbox.host is defined else __vault_escrow_paths | custodes.security_dr._operator_path }}
     __vault_escrow_source: >-
       {{ [__vault_escrow_directory.path, __vault_escrow_snapshot.path | basename] | path_join if __vault_escrow_remote
       else __vault_escrow_snapshot.path }}
@@ -144,9 +149,9 @@
             stores: "{{ vault_escrow_stores | custodes.security_dr.stores('vault_escrow_stores', controller=inventory_hostname == 'localhost') }}"
             canaries: "{{ vault_escrow_canaries | default([]) }}"
             must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
-            vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
+            vault_binary: "{{ __vault_escrow_node.vault_binary }}"
             extra_config: "{{ vault_escrow_extra_config | default('') }}"
-            work_directory: "{{ vault_escrow_work_directory | default(omit) }}"
+            work_directory: "{{ __vault_escrow_node.work_directory | default(omit, true) }}"
           check_mode: true
           changed_when: false
           # The next run of the module reports an error, and still uses the stores that work.

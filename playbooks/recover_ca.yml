@@ -31,7 +31,7 @@
   vars: &controller
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   module_defaults: &connection
-    group/custodes.security_dr.vault: "{{ ca_rotation_vault | default({}) }}"
+    group/custodes.security_dr.vault: "{{ ca_rotation_vault | default({}) | custodes.security_dr._operator_path | custodes.security_dr.controller_connection }}"
   tasks:
     - name: Read and check the root of the rebuilt CA
       ansible.builtin.import_role:

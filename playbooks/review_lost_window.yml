@@ -85,7 +85,8 @@
 
     - name: Compare the audit log with the restored cluster # noqa: jinja[spacing]
       custodes.security_dr.vault_lost_window_review:
-        sources: "{{ vault_lost_window_sources | default([]) | custodes.security_dr.controller_connection(environment=false) }}"
+        sources: >-
+          {{ vault_lost_window_sources | default([]) | custodes.security_dr.controller_connection(environment=false) | custodes.security_dr._operator_path }}
         recovery: "{{ omit if __vault_lost_window_has_times else __vault_lost_window_recovery }}"
         failover: "{{ omit if __vault_lost_window_has_times or vault_lost_window_recovery is defined else __vault_lost_window_failover }}"
         start: "{{ vault_lost_window_start | default(omit) }}"

@@ -33,7 +33,7 @@
   vars: &controller
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   module_defaults: &connection
-    group/custodes.security_dr.vault: "{{ ca_rotation_vault | default({}) }}"
+    group/custodes.security_dr.vault: "{{ ca_rotation_vault | default({}) | custodes.security_dr._operator_path | custodes.security_dr.controller_connection }}"
   tasks:
     - name: Check the root names and the endpoints
       ansible.builtin.import_role:

@@ -54,7 +54,7 @@
         state: verified
         allowed_signers: "{{ __dr_drill_signer.allowed_signers | default('') | custodes.security_dr.controller_path | default(omit, true) }}"
       module_defaults:
-        custodes.security_dr.drill_signature: "{{ __dr_drill_signer }}"
+        custodes.security_dr.drill_signature: "{{ __dr_drill_signer | custodes.security_dr.controller_connection }}"
       register: __dr_drill_signatures
       when: __dr_drill_signer | length > 0
 

@@ -17,11 +17,16 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, EscrowError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_namesake, settle_namesake
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import (
+    find_namesake,
+    read_request,
+    settle_namesake,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow, operations
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
@@ -30,6 +35,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.singl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sandbox_jobs import identify_live
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import MANIFEST_SUFFIX
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import is_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
@@ -76,6 +82,8 @@ class ActionModule(Action):
             lender = Lender.find(variables) if is_default_place and needs_node else None
         except (CustodesError, ValueError) as error:
             return {"failed": True, "msg": str(error)}
+        if is_default_place and not host:
+            given = operator_path(variables, given)
         if module == "vault_snapshot_diff_info" and not host:
             given = settle_diff(given)
         if not host and not lender:
@@ -155,12 +163,14 @@ class ActionModule(Action):
 
 
 def settle_diff(given: Options) -> Options:
-    """Replace a name with its path if only the controller has it. The module runs in another directory."""
+    """Make a path absolute, and also a name that only the controller has. The module runs in another directory."""
     settled = dict(given)
     for name in ("old", "new"):
         request = Request.parse(str(given.get(name) or ""))
         if namesake := find_namesake(request.text, controller_path):
             settled[name] = settle_namesake(request, namesake, given.get("stores") or [], Display().warning).text
+        elif "/" in request.text and not is_url(request.text):
+            settled[name] = read_request(request.text, controller_path, has_store=True).text
     return settled
 
 

@@ -44,7 +44,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 
-_PATHS = ("ca_cert", "cacert", "cert_auth_public_key", "cert_auth_private_key", "token_path")
+CONNECTION_PATHS = ("ca_cert", "cacert", "cert_auth_public_key", "cert_auth_private_key", "token_path")
 
 
 def controller_connection(options: Any, *, environment: bool = True) -> Any:
@@ -66,7 +66,7 @@ def controller_connection(options: Any, *, environment: bool = True) -> Any:
         variables = list_set(os.environ, SOURCES[name])
         if variables and not is_given and not os.environ[variables[0]].startswith("/"):
             result[name] = read_option(os.environ, name)
-    for name in _PATHS:
+    for name in CONNECTION_PATHS:
         # Text with a line break is the content of a file. Modules expand variables in a path.
         if isinstance(path := result.get(name), str) and "\n" not in path:
             result[name] = controller_path(os.path.expandvars(path))

@@ -11,7 +11,7 @@
   when: ca_rotation_provider == 'vault_pki'
 
 - name: Run the operator's tasks to sign with the new root
-  ansible.builtin.include_tasks: "{{ ca_rotation_activate_tasks }}"
+  ansible.builtin.include_tasks: "{{ ca_rotation_activate_tasks | custodes.security_dr._operator_path('tasks') }}"
   when: ca_rotation_activate_tasks | length > 0
 
 - name: Check that the CA signs with the new root

@@ -44,5 +44,5 @@
   ansible.builtin.fail:
     msg: "Cannot find the task files {{ __ca_rotation_missing_files | join(', ') }} on the controller. Nothing was changed. Correct the paths."
   vars:
-    __ca_rotation_missing_files: "{{ __ca_rotation_task_files | select('abs') | reject('file') | list }}"
+    __ca_rotation_missing_files: "{{ __ca_rotation_task_files | custodes.security_dr._operator_path('tasks') | select('abs') | reject('file') | list }}"
   when: __ca_rotation_missing_files | length > 0

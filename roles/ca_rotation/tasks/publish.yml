@@ -19,5 +19,5 @@
       when: ca_rotation_configmap_delay | custodes.security_dr.duration('ca_rotation_configmap_delay', whole=true) > 0
 
     - name: Run the operator's tasks to load the roots in the pods
-      ansible.builtin.include_tasks: "{{ ca_rotation_reload_pods_tasks }}"
+      ansible.builtin.include_tasks: "{{ ca_rotation_reload_pods_tasks | custodes.security_dr._operator_path('tasks') }}"
       when: ca_rotation_reload_pods_tasks | length > 0

@@ -3,7 +3,7 @@
   when: __ca_rotation_needs_reissue
   block:
     - name: Run the operator's tasks to renew the certificates
-      ansible.builtin.include_tasks: "{{ ca_rotation_reissue_tasks }}"
+      ansible.builtin.include_tasks: "{{ ca_rotation_reissue_tasks | custodes.security_dr._operator_path('tasks') }}"
       when: ca_rotation_reissue_tasks | length > 0
 
     - name: Restart the services that use the certificates

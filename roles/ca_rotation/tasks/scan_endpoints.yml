@@ -18,7 +18,7 @@
     root: "{{ hostvars['localhost'].__ca_rotation_pem.new }}"
     renew: false
   module_defaults:
-    custodes.security_dr.cert_manager_certificate: "{{ ca_rotation_kubernetes }}"
+    custodes.security_dr.cert_manager_certificate: "{{ ca_rotation_kubernetes | custodes.security_dr._operator_path }}"
   when: ca_rotation_cert_manager | length > 0
 
 - name: Wait until every server certificate chains to the new root

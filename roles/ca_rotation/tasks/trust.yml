@@ -4,8 +4,10 @@
 
 - name: Fail if this host's reissue tasks do not exist
   ansible.builtin.fail:
-    msg: "Cannot find {{ ca_rotation_reissue_tasks }} on the controller. No host was changed. Correct ca_rotation_reissue_tasks."
-  when: ca_rotation_reissue_tasks is abs and ca_rotation_reissue_tasks is not file
+    msg: "Cannot find {{ __ca_rotation_task_file }} on the controller. No host was changed. Correct ca_rotation_reissue_tasks."
+  vars:
+    __ca_rotation_task_file: "{{ ca_rotation_reissue_tasks | custodes.security_dr._operator_path('tasks') }}"
+  when: __ca_rotation_task_file is abs and __ca_rotation_task_file is not file
 
 - name: Fail in check mode if --limit excludes a host
   ansible.builtin.fail:

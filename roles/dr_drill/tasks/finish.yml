@@ -13,7 +13,8 @@
   custodes.security_dr.drill_signature:
   module_defaults:
     group/custodes.security_dr.vault: {namespace: "", ca_cert: "{{ __dr_drill_vault_ca_cert | default(omit, true) }}"}
-    custodes.security_dr.drill_signature: "{{ __dr_drill_signature | combine(item) }}"
+    custodes.security_dr.drill_signature: >-
+      {{ __dr_drill_signature | custodes.security_dr._operator_path | custodes.security_dr.controller_connection(environment=false) | combine(item) }}
   loop:
     - path: "{{ __dr_drill_record.record_file }}"
       sha256: "{{ __dr_drill_record.record.sha256 | default('') }}"
@@ -60,7 +61,7 @@
 
 - name: Ping the heartbeat of this mode
   custodes.security_dr.heartbeat_ping:
-    heartbeat: "{{ dr_drill_heartbeats[dr_drill_mode] }}"
+    heartbeat: "{{ dr_drill_heartbeats[dr_drill_mode] | custodes.security_dr._operator_path }}"
     success: "{{ __dr_drill_conclusion.passed }}"
   when: __dr_drill_conclusion.ping
 

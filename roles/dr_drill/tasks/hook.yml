@@ -6,7 +6,7 @@
     method: "{{ __dr_drill_hook.method | default('POST') }}"
     headers: "{{ __dr_drill_hook.headers | default({}) }}"
     body: "{{ __dr_drill_hook.body | default({'text': __dr_drill_text, 'drill': __dr_drill_marker}) }}"
-    ca_cert: "{{ __dr_drill_hook.ca_cert | default(omit, true) }}"
+    ca_cert: "{{ __dr_drill_hook.ca_cert | default('') | custodes.security_dr._operator_path | default(omit, true) }}"
   # The headers and the URL contain secrets.
   no_log: true
   register: __dr_drill_hook_response

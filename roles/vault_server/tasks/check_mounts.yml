@@ -6,7 +6,7 @@
     product: "{{ __vault_server_traits.title }}"
     version: "{{ __vault_server_next_version | default(omit) }}"
   module_defaults:
-    group/custodes.security_dr.vault: "{{ __vault_server_connection | combine(vault_server_auth) }}"
+    group/custodes.security_dr.vault: "{{ __vault_server_login }}"
   delegate_to: localhost
   become: false
   vars:

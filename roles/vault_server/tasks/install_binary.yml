@@ -1,7 +1,7 @@
 ---
 - name: Read the checksum of the program on the controller
   ansible.builtin.stat:
-    path: "{{ vault_server_binary }}"
+    path: "{{ __vault_server_binary }}"
     checksum_algorithm: sha256
   register: __vault_server_stat_local
   delegate_to: localhost
@@ -12,7 +12,7 @@
 
 - name: Read the checksum of the program on the host
   ansible.builtin.stat:
-    path: "{{ vault_server_binary }}"
+    path: "{{ __vault_server_binary }}"
     checksum_algorithm: sha256
   register: __vault_server_stat_remote
   when: vault_server_binary_on_host | bool
@@ -25,7 +25,7 @@
     - name: Fail if the program is missing or has the wrong checksum
       ansible.builtin.fail:
         msg: >-
-          Cannot install {{ vault_server_binary }}: the file {{ 'does not exist' if __vault_server_sum | length == 0
+          Cannot install {{ __vault_server_binary }}: the file {{ 'does not exist' if __vault_server_sum | length == 0
           else 'has the checksum ' ~ __vault_server_sum ~ ', but vault_server_checksum is ' ~ vault_server_checksum }}. Nothing was changed.
           Correct vault_server_binary or vault_server_checksum.
       when: __vault_server_sum | length == 0 or vault_server_checksum | split(':') | last != __vault_server_sum
@@ -36,7 +36,7 @@
     - name: Copy the program if the release is missing or modified
       ansible.builtin.include_tasks: release_copy.yml
       vars:
-        __vault_server_source: "{{ vault_server_binary }}"
+        __vault_server_source: "{{ __vault_server_binary }}"
         __vault_server_source_on_host: "{{ vault_server_binary_on_host | bool }}"
         __vault_server_program_sum: "{{ __vault_server_sum }}"
         __vault_server_source_is_untrusted: "{{ vault_server_binary_on_host | bool }}"

@@ -33,7 +33,7 @@
   custodes.security_dr.vault_step_down:
     url: "{{ hostvars[__vault_server_node].vault_api_addr }}"
   module_defaults:
-    group/custodes.security_dr.vault: "{{ __vault_server_connection | combine(vault_server_auth) }}"
+    group/custodes.security_dr.vault: "{{ __vault_server_login }}"
   delegate_to: localhost
   become: false
   vars:

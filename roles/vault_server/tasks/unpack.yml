@@ -53,7 +53,7 @@
 
     - name: Copy the archive
       ansible.builtin.copy:
-        src: "{{ __vault_server_archive }}"
+        src: "{{ __vault_server_archive | custodes.security_dr._operator_path('files') }}"
         dest: "{{ __vault_server_unpack.path }}/archive"
         mode: "0600"
       when: __vault_server_archive is not match('https?://')

@@ -15,7 +15,7 @@
         url: "{{ __vault_server_leader }}"
         dest: "{{ vault_server_upgrade_snapshot_directory | custodes.security_dr.controller_path | default(omit, true) }}"
       module_defaults:
-        group/custodes.security_dr.vault: "{{ __vault_server_connection | combine(vault_server_auth) }}"
+        group/custodes.security_dr.vault: "{{ __vault_server_login }}"
       delegate_to: localhost
       become: false
       vars:

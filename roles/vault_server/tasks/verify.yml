@@ -21,7 +21,7 @@
         url: "{{ __vault_server_now.nodes | selectattr('serving') | map(attribute='url') | first }}"
         file_path: "{{ vault_server_audit_file }}"
       module_defaults:
-        group/custodes.security_dr.vault: "{{ __vault_server_connection | combine(vault_server_auth) }}"
+        group/custodes.security_dr.vault: "{{ __vault_server_login }}"
       when:
         - vault_server_audit_file | length > 0 and not __vault_server_traits.audit_stanzas
         - vault_server_auth | length > 0

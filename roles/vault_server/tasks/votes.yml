@@ -14,7 +14,7 @@
     standby: "{{ __vault_server_hosts | map('extract', hostvars, 'vault_api_addr') | map('custodes.security_dr.server_address') }}"
     wait_timeout: "{{ vault_server_wait_timeout }}"
   module_defaults:
-    group/custodes.security_dr.vault: "{{ __vault_server_connection | combine(vault_server_auth) }}"
+    group/custodes.security_dr.vault: "{{ __vault_server_login }}"
   delegate_to: localhost
   become: false
   run_once: true # noqa: run-once[task]

@@ -42,5 +42,5 @@
         wait_for: "{{ 'redundant' if vault_server_auth | length > 0 and not __vault_server_is_follower else 'serving' }}"
         wait_timeout: "{{ vault_server_wait_timeout }}"
       module_defaults:
-        group/custodes.security_dr.vault: "{{ __vault_server_connection | combine(vault_server_auth) }}"
+        group/custodes.security_dr.vault: "{{ __vault_server_login }}"
       when: __vault_server_serves

@@ -80,9 +80,12 @@ __vault_server_exposed_options: >-
   | rejectattr('value', 'match', '(env|file)://') | map(attribute='key') | list }}
 
 # Modules that connect to Vault run on the controller, as in every playbook of the collection.
-__vault_server_connection:
-  ca_cert: "{{ vault_server_ca_cert | default(omit, true) }}"
-  namespace: ""
+__vault_server_trust: "{{ {'ca_cert': vault_server_ca_cert} if vault_server_ca_cert else {} }}"
+__vault_server_connection: >-
+  {{ __vault_server_trust | combine({'namespace': ''}) | custodes.security_dr._operator_path('files') | custodes.security_dr.controller_connection }}
+__vault_server_login: >-
+  {{ __vault_server_connection | combine(vault_server_auth) | custodes.security_dr._operator_path | custodes.security_dr.controller_connection }}
+__vault_server_binary: "{{ vault_server_binary if vault_server_binary_on_host | bool else vault_server_binary | custodes.security_dr._operator_path }}"
 
 # Existing configuration. It may have been written by another tool.
 __vault_server_old_settings: >-

@@ -22,7 +22,7 @@
 
 - name: Copy the wheels to the host
   ansible.builtin.copy:
-    src: "{{ vault_snapshot_wheels }}/"
+    src: "{{ vault_snapshot_wheels | custodes.security_dr._operator_path('files') }}/"
     dest: "{{ __vault_snapshot_home }}/wheels/"
     owner: root
     group: root
@@ -43,7 +43,7 @@
 
 - name: Copy the list of pinned Python packages to the host
   ansible.builtin.copy:
-    src: "{{ omit if __vault_snapshot_has_list else vault_snapshot_requirements }}"
+    src: "{{ omit if __vault_snapshot_has_list else __vault_snapshot_lock_file }}"
     content: "{{ __vault_snapshot_list if __vault_snapshot_has_list else omit }}"
     dest: "{{ __vault_snapshot_home }}/requirements.lock"
     owner: root
