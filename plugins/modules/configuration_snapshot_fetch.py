@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: configuration_snapshot_fetch
-short_description: (Internal) Fetch, decrypt and verify the configuration of all hosts
+short_description: Fetch, decrypt and verify the configuration of all hosts
 version_added: 1.0.0
 description:
   - Unpacks a snapshot of M(custodes.security_dr.configuration_snapshot). Each store needs C(age_identity).
@@ -16,7 +16,6 @@ author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
   - custodes.security_dr.attributes
-  - custodes.security_dr.building_block
 attributes:
   check_mode:
     support: full

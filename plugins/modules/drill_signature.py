@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: drill_signature
-short_description: (Internal) Sign a drill record, or verify the signatures of all records
+short_description: Sign a drill record, or verify the signatures of all records
 version_added: 1.0.0
 description:
   - Signs the SHA-256 of a record with an SSH key or with a Vault transit key. If a person without the key rewrites a
@@ -18,7 +18,6 @@ extends_documentation_fragment:
   - custodes.security_dr.attributes
   - custodes.security_dr.connection
   - custodes.security_dr.auth
-  - custodes.security_dr.building_block
 attributes:
   check_mode:
     support: full

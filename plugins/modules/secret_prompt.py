@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: secret_prompt
-short_description: (Internal) Prompt for a secret that may have several lines
+short_description: Prompt for a secret that may have several lines
 version_added: 1.1.0
 description:
   - Reads a typed line or a whole paste, such as the output of C(operator init) or an age key file, without showing it.
@@ -18,7 +18,6 @@ description:
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
-  - custodes.security_dr.building_block
 attributes:
   check_mode:
     support: full

@@ -13,8 +13,6 @@ import re
 import sys
 from pathlib import Path
 
-import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import privileges
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.locations import (
@@ -31,15 +29,8 @@ DETECTION = ROOT / "docs" / "reference" / "host-detection-rules.md"
 COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
-UPGRADING = ROOT / "docs" / "reference" / "upgrading.md"
 BUILDING_BLOCK = "custodes.security_dr.building_block"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
-MARKUP = re.compile(r"\b[CVOBIM]\(((?:[^()]|\([^()]*\))*)\)")
-
-
-def markdown(text: str) -> str:
-    """Convert a description in Ansible markup to a table cell in Markdown."""
-    return MARKUP.sub(r"`\1`", " ".join(text.split())).replace("|", r"\|")
 
 
 def list_modules(*, building_blocks: bool) -> list[str]:
@@ -49,12 +40,9 @@ def list_modules(*, building_blocks: bool) -> list[str]:
 
 
 def roles() -> str:
-    """Return the list of the roles with the descriptions that Galaxy shows."""
-    rows = ["| role | |", "| --- | --- |"]
-    for meta in sorted((ROOT / "roles").glob("*/meta/main.yml")):
-        name, text = meta.parts[-3], yaml.safe_load(meta.read_text())["galaxy_info"]["description"]
-        rows.append(f"| [`{name}`](../../roles/{name}/README.md) | {markdown(text)} |")
-    return "\n".join(rows) + "\n"
+    """Return a link to the page of each role."""
+    names = sorted(page.parent.name for page in ROOT.glob("roles/*/README.md"))
+    return ",\n".join(f"[`{name}`](../../roles/{name}/README.md)" for name in names) + "\n"
 
 
 def rules() -> str:
@@ -134,29 +122,15 @@ def thresholds() -> str:
     return "\n".join(rows) + "\n"
 
 
-def earlier_names() -> str:
-    """Return the table of the earlier names that users write."""
-    kinds = {
-        "variable": renamed.VARIABLES,
-        "tag and drill part": renamed.DRILL_PARTS,
-        "key in the agent's configuration": renamed.AGENT_SETTINGS,
-        "metric": renamed.METRICS,
-    }
-    rows = [f"| {kind} | `{old}` | `{new}` |\n" for kind, names in kinds.items() for old, new in names.items()]
-    return "| kind | earlier | today |\n| --- | --- | --- |\n" + "".join(rows)
-
-
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
-    generators = {
-        table.__name__: table for table in (roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names)
-    }
+    generators = {table.__name__: table for table in (roles, rules, places, coverage, alerts, runbooks, thresholds)}
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
-    files = [LIST, DETECTION, COVERAGE, ALERTS, RUNBOOKS, UPGRADING]
+    files = [LIST, DETECTION, COVERAGE, ALERTS, RUNBOOKS]
     outdated = [path for path in files if path.read_text() != regenerate(path)]
     for path in outdated:
         if arguments == ["--check"]:
