@@ -43,6 +43,7 @@ build_ignore:
   - changelogs/.plugin-cache.yaml
   - host-detection-rollout
   - host-assessment.*
+  - monitoring-assessment.*
   - inventory
   - Makefile
   - molecule

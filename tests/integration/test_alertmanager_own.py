@@ -16,7 +16,6 @@ from typing import Any
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import (
-    Route,
     find_routes,
 )
 from integration.run_ansible import Ansible
@@ -333,7 +332,8 @@ def test_imported_alerts_page_as_before(site):
     groups = sorted((group["labels"]["alertname"], group["receiver"]["name"]) for group in site.get("alerts/groups"))
     assert groups == [("HostDown", "pager"), ("Slow", "pager"), ("VaultDown", "page"), ("VaultSealed", "pager")]
     assert site.inhibited() == {"by theirs"}
-    assert find_routes(site.get("status")["config"]["original"], slow) == [Route("pager", ["webhook"], 30, 300)]
+    (route,) = find_routes(site.get("status")["config"]["original"], slow)
+    assert route[:4] == ("pager", ["webhook"], 30, 300)
 
 
 def test_an_alert_is_accepted_only_if_the_service_takes_it(site):

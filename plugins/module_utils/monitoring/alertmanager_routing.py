@@ -8,13 +8,12 @@ Source: Alertmanager's documentation, "Configuration", <route> and <matcher>.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ..base.errors import AlertingError
-from ..base.untrusted import load_json
 from .alertmanager_own import list_integrations
+from .matchers import Labels, Matcher, matches, parse_matchers
 from .prometheus import parse_duration
 
 try:
@@ -24,17 +23,32 @@ except ImportError:
 else:
     HAS_YAML = True
 
-_MATCHER = re.compile(r'"?(.+?)"?(=~|!~|!=|=)(".*")')
-_DEFAULTS = {"receiver": "", "group_wait": "30s", "group_interval": "5m"}
+_INHERITED = {"receiver": "", "group_wait": "30s", "group_interval": "5m", "group_by": ()}
+_SILENCE_OPERATORS = {(True, False): "=", (False, False): "!=", (True, True): "=~", (False, True): "!~"}
 
 
 class Route(NamedTuple):
-    """A matching route. `integrations` has the type of each integration of its receiver. Times are in seconds."""
+    """A matching route. `integrations` has the type of each integration of its receiver. Times are in seconds.
+
+    Alerts with an equal `group` share their notifications. The last two fields name time intervals.
+    """
 
     receiver: str
     integrations: list[str]
     group_wait: float
     group_interval: float
+    group: tuple[Any, ...]
+    muted_during: list[str]
+    active_during: list[str]
+
+
+def parse_config(text: str) -> Any:
+    """Return the YAML that a server has printed, with each scalar as text. Needs PyYAML. Raises AlertingError."""
+    try:
+        return yaml.load(text, yaml.BaseLoader)  # noqa: S506 - this loader builds only text
+    except (yaml.YAMLError, ValueError, RecursionError):
+        # The error can quote the configuration, which may contain webhook URLs.
+        raise AlertingError("Cannot read the configuration that the server has returned: it is not YAML.") from None
 
 
 def find_routes(config_text: str, labels: Mapping[str, str]) -> list[Route]:
@@ -42,52 +56,65 @@ def find_routes(config_text: str, labels: Mapping[str, str]) -> list[Route]:
     if not HAS_YAML:
         raise AlertingError("Cannot read Alertmanager's routes without PyYAML. No alert was sent. Install PyYAML.")
     try:
-        config = yaml.load(config_text, yaml.BaseLoader)  # noqa: S506 - this loader builds only text
+        return route_alert(parse_config(config_text), labels)
+    except AlertingError as error:
+        raise AlertingError(f"{error} No alert was sent.") from None
+
+
+def route_alert(config: Mapping[str, Any], labels: Labels) -> list[Route]:
+    """Return the routes of an alert, from the result of `parse_config`. Raises AlertingError."""
+    try:
         receivers = {receiver["name"]: receiver for receiver in config["receivers"]}
-        return [_to_route(leaf, receivers[leaf["receiver"]]) for leaf in _descend(config["route"], _DEFAULTS, labels)]
-    except (yaml.YAMLError, AttributeError, LookupError, TypeError, ValueError, RecursionError):
-        # The error can quote the configuration, which may contain webhook URLs.
-        raise AlertingError("Cannot read the routes in Alertmanager's /api/v2/status. No alert was sent.") from None
+        leaves = _descend(config["route"], _INHERITED, labels, ())
+        return [_to_route(leaf, receivers[leaf["receiver"]], labels) for leaf in leaves]
+    except (AttributeError, LookupError, TypeError, ValueError, RecursionError):
+        raise AlertingError("Cannot read the routes in Alertmanager's /api/v2/status.") from None
 
 
 def is_silenced_by(silence: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
     """Return whether an entry of /api/v2/silences suppresses the alert now. Raises AlertingError."""
     is_active = (silence.get("status") or {}).get("state") == "active"
-    return is_active and all(
-        _equals(labels.get(item.get("name"), ""), item.get("value") or "", item.get("isRegex"))
-        == item.get("isEqual", True)
-        for item in silence.get("matchers") or []
+    return is_active and matches(iter_silence_matchers(silence), labels)
+
+
+def iter_silence_matchers(silence: Mapping[str, Any]) -> Iterator[Matcher]:
+    """Yield the matchers of an entry of /api/v2/silences."""
+    for item in silence.get("matchers") or []:
+        operator = _SILENCE_OPERATORS[bool(item.get("isEqual", True)), bool(item.get("isRegex"))]
+        yield Matcher(item.get("name"), operator, item.get("value") or "")
+
+
+def iter_matchers(section: Mapping[str, Any], prefix: str = "") -> Iterator[Matcher]:
+    """Yield the matchers of a route, or with a prefix such as ``source_``, of an inhibit rule. Raises AlertingError."""
+    for key, operator in (("match", "="), ("match_re", "=~")):
+        for name, value in section.get(prefix + key, {}).items():
+            yield Matcher(name, operator, value)
+    for text in section.get(f"{prefix}matchers", []):
+        yield from parse_matchers(text)
+
+
+def _to_route(leaf: Mapping[str, Any], receiver: Mapping[str, Any], labels: Labels) -> Route:
+    kinds = [kind for kind in list_integrations(receiver) for _section in receiver[f"{kind}_configs"]]
+    grouping = sorted(labels) if "..." in leaf["group_by"] else leaf["group_by"]
+    return Route(
+        leaf["receiver"],
+        kinds,
+        parse_duration(leaf["group_wait"]),
+        parse_duration(leaf["group_interval"]),
+        group=(leaf["place"], tuple((name, labels.get(name, "")) for name in grouping)),
+        muted_during=leaf.get("mute_time_intervals", []),
+        active_during=leaf.get("active_time_intervals", []),
     )
 
 
-def _to_route(leaf: Mapping[str, str], receiver: Mapping[str, Any]) -> Route:
-    kinds = [kind for kind in list_integrations(receiver) for _section in receiver[f"{kind}_configs"]]
-    return Route(leaf["receiver"], kinds, parse_duration(leaf["group_wait"]), parse_duration(leaf["group_interval"]))
-
-
-def _descend(route: Mapping[str, Any], inherited: Mapping[str, str], labels: Mapping[str, str]) -> list[dict[str, str]]:
+def _descend(
+    route: Mapping[str, Any], inherited: Mapping[str, Any], labels: Labels, place: tuple[int, ...]
+) -> list[dict[str, Any]]:
     settings = {key: route.get(key) or value for key, value in inherited.items()}
     leaves = []
-    for child in route.get("routes") or []:
-        if all(_test_matchers(child, labels)):
-            leaves += _descend(child, settings, labels)
+    for number, child in enumerate(route.get("routes") or []):
+        if matches(iter_matchers(child), labels):
+            leaves += _descend(child, settings, labels, (*place, number))
             if child.get("continue") != "true":
                 break
-    return leaves or [settings]
-
-
-def _test_matchers(route: Mapping[str, Any], labels: Mapping[str, str]) -> Iterator[bool]:
-    for key in ("match", "match_re"):
-        for name, value in route.get(key, {}).items():
-            yield _equals(labels.get(name, ""), value, key == "match_re")
-    for text in route.get("matchers", []):
-        name, operator, value = _MATCHER.findall(text)[0]
-        is_equal = _equals(labels.get(name, ""), load_json(value), "~" in operator)
-        yield is_equal != operator.startswith("!")
-
-
-def _equals(value: str, expected: str, is_regex: bool) -> bool:
-    try:
-        return bool(re.fullmatch(expected, value)) if is_regex else value == expected
-    except re.error as error:
-        raise AlertingError(f"Cannot evaluate the matcher {expected!r:.100}: {error}. No alert was sent.") from error
+    return leaves or [{**route, **settings, "place": place}]

@@ -165,7 +165,7 @@ class ConfigStatus:
 class Target:
     """An active scrape target. `pool` is its job_name. `error` and `scraped_at` describe its last scrape.
 
-    The query of `url` may contain a secret. `interval` and `timeout` are seconds, or the defaults before Prometheus 2.30.
+    The query of `url` may contain a secret. `interval` and `timeout` are in seconds.
     """
 
     job: str

@@ -1,0 +1,117 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Assess a stack. docs/reference/monitoring-assessment.md describes the fields of the result."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from itertools import islice
+from typing import Any
+
+from ...base.errors import AlertingError
+from ...base.times import format_utc
+from ..rules import reject_unknown
+from .delivery import Delivery, is_heartbeat
+from .failures import ROWS, Failure, Failures, Row
+from .nodes import Estate
+from .outcomes import NOBODY, UNKNOWN, Outcome
+from .stack import Stack, read_clock
+from .verdicts import Judge, iter_unread
+
+FORMAT = 1
+MAX_CASES = 24
+"""Maximum number of failures that are played for one row."""
+
+
+def assess(stack: Stack, promtool: str, skip: Collection[str] = ()) -> dict[str, Any]:
+    """Return the assessment without the rows in `skip`. Each server needs its `config`. Raises AlertingError."""
+    reject_unknown("row in monitoring_assess_skip:", skip, [row.id for row in ROWS])
+    now = read_clock(stack.monitors[0].api)
+    catalog = Failures(Estate(stack), now)
+    rows = {row: _list_failures(row, catalog, stack) for row in ROWS if row.id not in skip}
+    delivery = Delivery(stack, now)
+    judge = Judge(stack, delivery, [one for failures in rows.values() for one in failures], promtool, now)
+    with ThreadPoolExecutor(min(4, os.cpu_count() or 1)) as pool:
+        outcomes = {row: pool.map(judge.decide, failures) for row, failures in rows.items()}
+    return {
+        "format": FORMAT,
+        "assessed_at": format_utc(now),
+        "prometheus": [monitor.url for monitor in stack.monitors],
+        "alertmanagers": [notifier.url for notifier in stack.notifiers],
+        "rows": [_describe_row(row, failures, list(outcomes[row])) for row, failures in rows.items()],
+        "skipped": sorted(skip),
+        "standing": list(_iter_standing(stack, delivery)),
+        "notes": list(dict.fromkeys(_iter_notes(stack))),
+    }
+
+
+def _list_failures(row: Row, catalog: Failures, stack: Stack) -> list[Failure]:
+    try:
+        failures = list(islice(row.list_failures(catalog), MAX_CASES + 1))
+    except AlertingError as error:
+        return [Failure("", outcome=Outcome(UNKNOWN, str(error)))]
+    if len(failures) > MAX_CASES:
+        failures[-1].outcome = Outcome(UNKNOWN, f"only {MAX_CASES} kinds of targets are played in one row")
+    return failures or [Failure("", outcome=_explain_absence(row, stack))]
+
+
+def _explain_absence(row: Row, stack: Stack) -> Outcome:
+    fix = (
+        f"{row.source}, and run deploy_monitoring. If you have no such system, add {row.id} to monitoring_assess_skip."
+    )
+    for monitor in stack.monitors:
+        for key, target in monitor.targets.items():
+            names = " ".join(key) if key in monitor.systems.instances["probe"] else target.job
+            if re.search(row.hint, names, re.IGNORECASE):
+                state = f"cannot be scraped: {target.error:.200}" if target.error else "lacks the known metrics"
+                return Outcome(UNKNOWN, f"the job {target.job} may watch it, but {state}", fix)
+    outcome = Outcome(NOBODY, "it is not scraped", fix)
+    return next(iter_unread(stack, outcome), outcome)
+
+
+def _describe_row(row: Row, failures: Sequence[Failure], outcomes: Sequence[Outcome]) -> dict[str, Any]:
+    worst_first = sorted(zip(failures, outcomes), key=lambda pair: pair[1].rank, reverse=True)
+    cases = []
+    for failure, outcome in worst_first:
+        case = {"subject": failure.subject, "objective_seconds": int(failure.deadline), **outcome._asdict()}
+        if outcome.verdict == UNKNOWN and not outcome.fix:
+            case["fix"] = "Cause this failure in a drill."
+        cases.append(case)
+    return {"id": row.id, "title": row.title, "verdict": cases[0]["verdict"], "cases": cases}
+
+
+def _iter_standing(stack: Stack, delivery: Delivery) -> Iterator[dict[str, Any]]:
+    """Yield the alerts that fire or are pending without any failure. A heartbeat counts only if it pages."""
+    groups: dict[tuple[str, str], tuple[set[str], set[str]]] = {}
+    for monitor in stack.monitors:
+        for rule, alert in monitor.rulebook.list_active():
+            try:
+                receivers = delivery.list_receivers(monitor, alert["labels"])
+                if is_heartbeat(rule) and receivers <= delivery.list_heartbeat_receivers():
+                    continue
+            except AlertingError:
+                receivers = {UNKNOWN}
+            instances, reached = groups.setdefault((alert["state"], rule.name), (set(), set()))
+            instances.add(alert["labels"].get("instance", "").partition("?")[0])
+            reached.update(receivers or [UNKNOWN for _error in monitor.unread_notifiers])
+    for (state, name), (instances, reached) in sorted(groups.items()):
+        yield {"alert": name, "state": state, "instances": sorted(instances - {""}), "receivers": sorted(reached)}
+
+
+def _iter_notes(stack: Stack) -> Iterator[str]:
+    yield from stack.unread_monitors
+    for monitor in stack.monitors:
+        yield from monitor.unread_notifiers
+        rules, targets = monitor.rulebook.rules, monitor.targets.values()
+        for rule in rules:
+            if rule.error:
+                yield f"The rule {rule.name} fails on {monitor.url}, so it cannot fire: {rule.error:.200}"
+        for job, target in {target.job: target for target in targets if target.error}.items():
+            count = sum(bool(other.error) for other in targets if other.job == job)
+            yield f"{monitor.url} cannot scrape {count} of the targets of the job {job}: {target.error:.200}"
+        if not all(rule.is_evaluated for rule in rules) or not all(target.scraped_at for target in targets):
+            yield f"{monitor.url} has not yet evaluated all rules or scraped all targets. Assess again in a minute."

@@ -1,0 +1,42 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Name the verdicts, and compare them."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from typing import NamedTuple, Optional
+
+PAGED, LATE, UNKNOWN, NOBODY = VERDICTS = ("paged", "late", "unknown", "nobody")
+"""From the best to the worst."""
+
+
+class Outcome(NamedTuple):
+    """A verdict with its reason. If an alert arrives, `seconds` is an upper bound for the time from the failure."""
+
+    verdict: str
+    reason: str
+    fix: str = ""
+    alert: Optional[str] = None
+    receiver: Optional[str] = None
+    seconds: Optional[int] = None
+
+    @property
+    def rank(self) -> tuple[int, int]:
+        """Return a key that is lower for a better outcome."""
+        return VERDICTS.index(self.verdict), self.seconds or 0
+
+
+def choose_best(outcomes: Iterable[Outcome]) -> Outcome:
+    """Return the first of the best outcomes."""
+    return min(outcomes, key=lambda outcome: outcome.rank)
+
+
+def format_bound(seconds: float) -> str:
+    """Return an upper bound for people. It is rounded up."""
+    for unit, name, limit in ((1, "s", 119), (60, "min", 120), (3600, "h", 72)):
+        if seconds <= unit * limit:
+            return f"{math.ceil(seconds / unit)} {name}"
+    return f"{math.ceil(seconds / 86400)} days"

@@ -1,0 +1,266 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find all Prometheus servers and Alertmanagers from one address, and read their state."""
+
+from __future__ import annotations
+
+import re
+import ssl
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Optional, Union
+from urllib.parse import urlsplit
+
+from ...base.errors import AlertingError
+from ...base.times import parse_exact_time
+from ...base.untrusted import DataError, load_json
+from ..matchers import Labels, format_selector, require
+from ..prometheus import Http, Prometheus, Response, Target
+from .discovery import Systems, discover
+from .rulebook import Rulebook
+
+MAX_SERVERS = 8
+_TIMEOUT = 10
+_DISCOVERY_SECONDS, _SETTLE_SECONDS = 7, 20
+"""After a reload, Prometheus takes five seconds to list its targets and Alertmanagers. The first scrapes follow."""
+_STARTUP_SECONDS = 5
+"""Maximum difference between the start of a process, and the start time in its API."""
+_STATUS = {"uptime": str, "config": {"original": str}, "cluster": {"peers": list}}
+_SILENCE = {"id": str, "status": dict, "startsAt": str, "endsAt": str, "matchers": [{"name": str, "value": str}]}
+
+
+@dataclass(frozen=True)
+class Access:
+    """The operator's addresses and login. `alertmanagers` replace addresses that only Prometheus can reach."""
+
+    prometheus: Sequence[str]
+    alertmanagers: Sequence[str] = ()
+    context: Optional[ssl.SSLContext] = None
+    username: str = ""
+    password: str = field(default="", repr=False)
+
+
+@dataclass(eq=False)
+class Notifier:
+    """An Alertmanager. `config` is the parsed `config_text`, and `peers` counts the other members of its cluster."""
+
+    url: str
+    started_at: float
+    config_text: str
+    peers: int
+    silences: list[Mapping[str, Any]]
+    alerts: list[Labels]
+    config: Mapping[str, Any] = field(default_factory=dict)
+
+
+@dataclass(eq=False)
+class Monitor:
+    """A Prometheus server.
+
+    Attributes:
+        pools_with_login: the scrape jobs that send a token.
+        notifiers: the Alertmanagers that get its alerts. `unread_notifiers` has the errors of the others.
+    """
+
+    url: str
+    started_at: float
+    config_text: str
+    api: Prometheus
+    rulebook: Rulebook
+    systems: Systems
+    targets: dict[tuple[str, str], Target]
+    pools_with_login: set[str]
+    notifiers: list[Notifier] = field(default_factory=list)
+    unread_notifiers: list[str] = field(default_factory=list)
+    config: Mapping[str, Any] = field(default_factory=dict)
+
+    def list_targets(self, kind: str) -> list[Target]:
+        """Return the targets of a kind that this server scrapes itself."""
+        return [self.targets[key] for key in sorted(self.systems.instances[kind]) if key in self.targets]
+
+    def resolve(self, url: str) -> str:
+        """Return an address of this server's configuration without its query, and with its host for loopback."""
+        host = re.sub(r":\d+$", "", urlsplit(self.url).netloc)
+        loopback = r"(?<=://)(?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\])(?=[:/]|$)"
+        return re.sub(loopback, lambda _match: host, url.partition("?")[0], count=1)
+
+
+Server = Union[Monitor, Notifier]
+
+
+class Stack:
+    """The servers. Raises AlertingError if one of the operator's addresses fails.
+
+    Attributes:
+        unread_monitors: the errors of the Prometheus servers that are up, but could not be read.
+        identities: the server behind a target.
+    """
+
+    def __init__(self, access: Access) -> None:
+        self._access = access
+        self._errors: dict[str, AlertingError] = {}
+        self.monitors: list[Monitor] = []
+        self.notifiers: list[Notifier] = []
+        self.unread_monitors: list[str] = []
+        self.identities: dict[tuple[Monitor, Target], Server] = {}
+        for url in access.prometheus:
+            self._add_monitor(url)
+        given = [self._add_notifier(url) for url in access.alertmanagers]
+        # The list grows while the servers name their peers.
+        for monitor in self.monitors:
+            self._find_notifiers(monitor, given)
+            self.unread_monitors += self._identify(monitor, "prometheus", self._add_monitor, self.monitors)
+        for monitor in self.monitors:
+            self._identify(monitor, "alertmanager", self._add_notifier, self.notifiers)
+
+    def _find_notifiers(self, monitor: Monitor, given: Sequence[Notifier]) -> None:
+        for url in monitor.api.list_alertmanagers()[:MAX_SERVERS]:
+            try:
+                monitor.notifiers.append(self._add_notifier(monitor.resolve(url)))
+            except AlertingError as error:
+                monitor.unread_notifiers.append(str(error))
+        for notifier in given:
+            if monitor.unread_notifiers and notifier not in monitor.notifiers:
+                monitor.unread_notifiers.pop()
+                monitor.notifiers.append(notifier)
+
+    def _identify(
+        self, monitor: Monitor, kind: str, add: Callable[[str], Server], known: Sequence[Server]
+    ) -> list[str]:
+        """Find the server behind each target of a kind, and return the errors."""
+        errors = []
+        for target in monitor.list_targets(kind):
+            if target.error:
+                continue
+            try:
+                self.identities[monitor, target] = add(monitor.resolve(target.url).removesuffix("/metrics"))
+            except AlertingError as error:
+                # Behind a proxy or in a container, a server has another address than in the scrape job.
+                if server := _match_start_time(monitor, target, known):
+                    self.identities[monitor, target] = server
+                else:
+                    errors.append(str(error))
+        return errors
+
+    def _connect(self, url: str, name: str) -> tuple[Callable[[str, str], Response], str]:
+        access = self._access
+        # Any scraped host can pose as a server, so a discovered address gets no password.
+        is_given = url in access.prometheus or url in access.alertmanagers
+        username = access.username if is_given else ""
+        http = Http(url, "", username, access.password, _TIMEOUT, name, context=access.context)
+
+        def send(method: str, path: str) -> Response:
+            if url in self._errors:
+                raise self._errors[url]
+            try:
+                status, body = http(method, path)
+            except AlertingError as error:
+                self._errors[url] = error
+                raise
+            if status in (401, 403):
+                raise AlertingError(
+                    f"{http.url} returned HTTP {status}. Check monitoring_username and monitoring_password, and that "
+                    f"monitoring_{name.lower()} lists this address."
+                )
+            return status, body
+
+        return send, http.url
+
+    def _add_monitor(self, url: str) -> Monitor:
+        if len(self.monitors) + len(self._errors) >= 2 * MAX_SERVERS:
+            raise AlertingError(f"The assessment tries at most {2 * MAX_SERVERS} addresses.")
+        send, url = self._connect(url, "Prometheus")
+        api = Prometheus(send, url)
+        runtime = api.get_runtime()
+        started_at = parse_exact_time(runtime.get("startTime"))
+        if known := next((one for one in self.monitors if one.started_at == started_at), None):
+            return known
+        rulebook, targets = _read_when_settled(api, parse_exact_time(runtime.get("lastConfigTime")))
+        config = api.get_config_text()
+        monitor = Monitor(
+            url,
+            started_at,
+            _select_sections(config, "global", "alerting"),
+            api,
+            rulebook,
+            discover(api),
+            {(target.job, target.instance): target for target in targets},
+            _find_pools_with_login(config),
+        )
+        self.monitors.append(monitor)
+        return monitor
+
+    def _add_notifier(self, url: str) -> Notifier:
+        send, url = self._connect(url, "Alertmanager")
+
+        def get(name: str, schema: Any) -> Any:
+            code, body = send("GET", f"/api/v2/{name}")
+            try:
+                return load_json(body if code == 200 else "", schema)
+            except DataError:
+                raise AlertingError(f"{url}/api/v2/{name} returned HTTP {code} without Alertmanager's data.") from None
+
+        status = get("status", _STATUS)
+        started_at = parse_exact_time(status.get("uptime"))
+        if known := next((one for one in self.notifiers if one.started_at == started_at), None):
+            return known
+        members = (status.get("cluster") or {}).get("peers") or []
+        notifier = Notifier(
+            url,
+            started_at,
+            _select_routing((status.get("config") or {}).get("original") or ""),
+            peers=max(0, len(members) - 1),
+            silences=[
+                one
+                for one in get("silences", [_SILENCE])
+                if (one.get("status") or {}).get("state") in ("active", "pending")
+            ],
+            alerts=[alert.get("labels") or {} for alert in get("alerts", [{"labels": {str: str}}])],
+        )
+        self.notifiers.append(notifier)
+        return notifier
+
+
+def _read_when_settled(api: Prometheus, loaded_at: float) -> tuple[Rulebook, list[Target]]:
+    """Return the rules and the targets. Right after a reload, wait for the first scrapes and evaluations."""
+    for _attempt in range(_SETTLE_SECONDS):
+        age = read_clock(api) - loaded_at
+        rulebook, targets = Rulebook(api.list_groups()), api.list_targets()
+        has_results = all(one.scraped_at for one in targets) and all(rule.is_evaluated for rule in rulebook.rules)
+        if age >= (_DISCOVERY_SECONDS if has_results else _SETTLE_SECONDS):
+            break
+        time.sleep(1)
+    return rulebook, targets
+
+
+def read_clock(api: Prometheus) -> float:
+    """Return the Unix time of a server. Raises AlertingError."""
+    return next((sample.value for sample in api.query("vector(time())")), time.time())
+
+
+def _match_start_time(monitor: Monitor, target: Target, known: Sequence[Server]) -> Optional[Server]:
+    selector = format_selector(require({"job": target.job, "instance": target.instance}))
+    samples = monitor.api.query(f"process_start_time_seconds{selector}")
+    found = [one for one in known for sample in samples if abs(one.started_at - sample.value) < _STARTUP_SECONDS]
+    return found[0] if len(found) == 1 else None
+
+
+def _select_sections(config: str, *names: str) -> str:
+    """Return top-level sections of YAML in the form that both servers print."""
+    return "".join(section for section in re.split(r"(?m)^(?=\w)", config) if section.partition(":")[0] in names)
+
+
+def _select_routing(config: str) -> str:
+    """Return Alertmanager's configuration without the settings of the receivers, which may contain secrets."""
+    lines = re.findall(r"(?m)^(?:- name: .*|  \w+_configs:$)", _select_sections(config, "receivers"))
+    receivers = "\n".join(f"{line} [hidden]" if line.startswith(" ") else line for line in lines)
+    routing = _select_sections(config, "route", "inhibit_rules", "time_intervals", "mute_time_intervals")
+    return f"{routing}receivers:\n{receivers}\n"
+
+
+def _find_pools_with_login(config: str) -> set[str]:
+    jobs = _select_sections(config, "scrape_configs").split("\n- job_name: ")[1:]
+    with_login = (job for job in jobs if re.search(r"(?m)^  (authorization|bearer_token|http_headers)", job))
+    return {job.partition("\n")[0].strip("'\"") for job in with_login}

@@ -1,0 +1,98 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide who is paged for one failure."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+
+from ...base.errors import AlertingError
+from .delivery import HEARTBEAT_FIX, Delivery
+from .failures import Failure
+from .outcomes import LATE, NOBODY, PAGED, UNKNOWN, Outcome, choose_best
+from .promtool import Promtool
+from .relabeling import get_external_labels
+from .series import Copier, Effect
+from .simulation import Simulation, list_horizons
+from .stack import Monitor, Stack
+
+MAX_SECONDS = 300
+"""Time after which the remaining failures are unknown."""
+
+_LONG_HISTORY = 7200
+"""An alert that compares with the last two hours appears only at this horizon, although it may fire immediately."""
+
+
+class Judge:
+    """Plays the `failures` of a stack at the Unix time `now`, with the program `promtool`."""
+
+    def __init__(
+        self, stack: Stack, delivery: Delivery, failures: Sequence[Failure], promtool: str, now: float
+    ) -> None:
+        self._stack = stack
+        self._delivery = delivery
+        self._ends_at = time.monotonic() + MAX_SECONDS
+        failing = {effect.target for failure in failures for effect in failure.effects + failure.perhaps}
+        self._copiers = {monitor: Copier(monitor, failing, now) for monitor in stack.monitors}
+        self._promtools = {one: Promtool(promtool, now, get_external_labels(one.config)) for one in stack.monitors}
+
+    def decide(self, failure: Failure) -> Outcome:
+        """Return the best way in which anyone learns of the failure."""
+        if failure.outcome:
+            return failure.outcome
+        try:
+            outcome = self._play(failure, failure.effects)
+            return next(self._iter_hopes(failure, outcome), outcome) if outcome.verdict == NOBODY else outcome
+        except AlertingError as error:
+            return Outcome(UNKNOWN, str(error))
+
+    def _play(self, failure: Failure, effects: Sequence[Effect]) -> Outcome:
+        simulations = []
+        for monitor in self._stack.monitors:
+            own = [effect for effect in effects if effect.monitor is monitor]
+            if own and monitor is not failure.dead:
+                simulations.append(Simulation(monitor, self._copiers[monitor], self._promtools[monitor], own))
+        best = silence = _explain_silence(failure, is_watched=bool(simulations))
+        for horizon in list_horizons(failure.horizon):
+            if time.monotonic() > self._ends_at:
+                return choose_best([best, Outcome(UNKNOWN, f"the assessment has ended after {MAX_SECONDS} s")])
+            for simulation in simulations:
+                simulation.advance(horizon)
+            outcomes = list(self._delivery.follow(failure, [one for run in simulations for one in run.firings]))
+            outcomes += [Outcome(UNKNOWN, doubt) for run in simulations for doubt in run.doubts]
+            best = choose_best(outcomes or [silence])
+            if best.verdict == PAGED or (best.verdict == LATE and horizon >= _LONG_HISTORY):
+                break
+        return best
+
+    def _iter_hopes(self, failure: Failure, outcome: Outcome) -> Iterator[Outcome]:
+        """Yield the reasons why somebody may be paged although the certain effects page nobody."""
+        heartbeats = self._delivery.list_heartbeat_receivers
+        if stopped := heartbeats() - heartbeats(failure.dead):
+            reason = f"the heartbeat to {', '.join(sorted(stopped))} stops, and the page depends on that service"
+            yield Outcome(UNKNOWN, reason, "Check the service's timeout. A page within 2 min needs a second server.")
+        if failure.perhaps:
+            possible = self._play(failure, failure.effects + failure.perhaps)
+            if possible.verdict != NOBODY:
+                yield Outcome(UNKNOWN, f"only if {failure.condition}: {possible.reason}", outcome.fix)
+        yield from iter_unread(self._stack, outcome)
+
+
+def iter_unread(stack: Stack, outcome: Outcome) -> Iterator[Outcome]:
+    """Yield an outcome in place of "nobody" for each Prometheus whose rules are not known."""
+    for error in stack.unread_monitors:
+        reason = f"{outcome.reason}, but another Prometheus cannot be read. {error}"
+        yield Outcome(UNKNOWN, reason, "Add an address of that server that works from here to monitoring_prometheus.")
+
+
+def _explain_silence(failure: Failure, *, is_watched: bool) -> Outcome:
+    if isinstance(failure.dead, Monitor) and not is_watched:
+        fix = f"Let a second Prometheus scrape this one, and {HEARTBEAT_FIX}."
+        return Outcome(NOBODY, "no other Prometheus scrapes it, and no heartbeat stops", fix)
+    fix = "Run deploy_monitoring, which adds the rule."
+    interval = max((effect.target.interval for effect in failure.effects), default=0)
+    if interval > 30:
+        fix += f" Scrape every 10 s: at {interval:g} s, a rate over one minute has no result."
+    return failure.unseen or Outcome(NOBODY, "no rule fires", fix)

@@ -1,0 +1,109 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Predict who is paged for each failure."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: _monitoring_assessment
+short_description: (Internal) Predict who is paged for each failure
+description:
+  - This module is private to the playbooks of the collection, and can change in any release.
+  - It reads Prometheus and Alertmanager from a host that has C(promtool). Its action sets the options, and shows the
+    result.
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.attributes
+attributes:
+  action:
+    support: full
+    description: An action plugin with the same name runs on the controller.
+  check_mode:
+    support: full
+  diff_mode:
+    support: none
+  idempotent:
+    support: full
+options:
+  step:
+    description: Step of the playbook.
+    type: str
+    choices: [choose_host, assess]
+    default: assess
+  settings:
+    description: The playbook's variables.
+    type: dict
+    required: true
+  url_password:
+    description: Password for basic authentication.
+    type: str
+"""
+
+EXAMPLES = r"""
+- name: Choose the host that runs promtool
+  custodes.security_dr._monitoring_assessment:
+    step: choose_host
+    settings: {prometheus: "https://mon-1:9090", promtool: promtool, hosts: [mon-1]}
+"""
+
+RETURN = r"""
+host:
+  description: Host that runs the assessment.
+  returned: after choosing it
+  type: str
+  sample: localhost
+"""
+
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.programs import find_installed
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import (
+    HAS_YAML,
+    parse_config,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import (
+    Access,
+    Server,
+    Stack,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
+
+SPEC: dict[str, dict[str, Any]] = {
+    "step": {"type": "str", "choices": ["choose_host", "assess"], "default": "assess"},
+    "settings": {"type": "dict", "required": True},
+    "url_password": {"type": "str", "no_log": True},
+}
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule(SPEC, vault=False)
+    module.run(lambda: _run(module.params["settings"], module.params["url_password"] or ""))
+
+
+def _run(settings: dict[str, Any], password: str) -> dict[str, Any]:
+    promtool = find_installed(settings["promtool"])
+    if not promtool:
+        raise AlertingError(f"This host has no {settings['promtool']}. Set monitoring_rules_promtool to its path.")
+    try:
+        context = create_tls_context(settings["ca_file"], pem=settings["ca_pem"])
+    except OSError as error:
+        raise AlertingError(f"Cannot use the CA certificates: {error.strerror or error}.") from error
+    stack = Stack(Access(settings["prometheus"], settings["alertmanagers"], context, settings["username"], password))
+    servers: list[Server] = [*stack.monitors, *stack.notifiers]
+    # For a host without PyYAML, the action parses the texts and calls again. A result would escape plain text.
+    keys = {server: server.config_text.encode().hex() for server in servers}
+    if not HAS_YAML and not all(key in settings["parsed"] for key in keys.values()):
+        return {"changed": False, "unparsed": list(keys.values())}
+    for server, key in keys.items():
+        server.config = settings["parsed"][key] if key in settings["parsed"] else parse_config(server.config_text)
+    return {"changed": False, "assessment": assess(stack, promtool, settings["skip"])}
+
+
+if __name__ == "__main__":
+    main()
