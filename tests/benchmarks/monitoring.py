@@ -115,4 +115,4 @@ def measure():
 
 
 if __name__ == "__main__":
-    main(measure)
+    sys.exit(main(measure))

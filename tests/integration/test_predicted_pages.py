@@ -9,6 +9,7 @@ says which systems are simulated. The thresholds for the backups and the scanner
 
 from __future__ import annotations
 
+import sys
 from contextlib import ExitStack
 
 import pytest
@@ -101,7 +102,7 @@ class Alerting:
 
     def predict(self):
         assessment = assess(read_stack(self.servers[0].url), find_promtool())
-        print(*(line for lines, _verdict in report.format_table(assessment) for line in lines), sep="\n")
+        sys.stdout.writelines(f"{line}\n" for lines, _verdict in report.format_table(assessment) for line in lines)
         return {row["id"]: row["cases"][0] for row in assessment["rows"]}
 
     def fail(self, row):
@@ -171,8 +172,9 @@ def test_each_prediction_comes_true(lab, tmp_path):
             for name, row in ((name, row) for name in predictions for row in wave):
                 if alert := predictions[name][row]["alert"]:
                     seconds = wait_for_page(receiver, name, alert, watched.failed_at[row])
-                    print(f"{name}, {row}: {alert} after {seconds:.0f} s, bound {predictions[name][row]['seconds']} s")
-                    assert seconds <= predictions[name][row]["seconds"]
+                    bound = predictions[name][row]["seconds"]
+                    sys.stdout.write(f"{name}, {row}: {alert} after {seconds:.0f} s, bound {bound} s\n")
+                    assert seconds <= bound
 
         # Each wave has lasted longer than the careless rules need.
         arrived = {(alert, job) for alert, job, _time in list_first_arrivals(receiver, "careless")}

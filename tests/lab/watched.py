@@ -186,7 +186,8 @@ class Watched:
         if not (program := fluent_bit_binary()):
             return stack.enter_context(Exporter(self._simulate_shipper)).address
         port = free_port()
-        config = f"[SERVICE]\n flush 1\n http_server on\n http_listen 127.0.0.1\n http_port {port}\n[INPUT]\n name dummy\n rate 5\n"
+        config = f"[SERVICE]\n flush 1\n http_server on\n http_listen 127.0.0.1\n http_port {port}\n"
+        config += "[INPUT]\n name dummy\n rate 5\n"
         backend = (
             f" name http\n match *\n host 127.0.0.1\n port {self._backends.http.rpartition(':')[2]}\n format json\n"
         )
@@ -209,7 +210,7 @@ class Watched:
     def _describe_certificate(self, _path):
         """Return a certificate that enters the last quarter of its life 30 s after the last renewal."""
         expiry = self._get_clock("certificate_not_renewed") + 930
-        return f'x509_cert_not_after{{filepath="/web.pem"}} {expiry}\nx509_cert_not_before{{filepath="/web.pem"}} {expiry - 3600}\n'
+        return f"x509_cert_not_after {expiry}\nx509_cert_not_before {expiry - 3600}\n"
 
     def _write_text_files(self, stopped):
         while not stopped.is_set():
