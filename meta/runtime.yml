@@ -43,7 +43,7 @@ action_groups:
 plugin_routing:
   modules:
     # Without an action, ansible-core 2.16 looks for one by the text before the first underscore, and warns about the empty name.
-    _monitoring_preview:
+    _monitoring_plan:
       action_plugin: ansible.builtin.normal
     _ca_forecast:
       action_plugin: ansible.builtin.normal

@@ -48,6 +48,10 @@
   # Update one server at a time, so that the other server keeps monitoring.
   serial: 1
   gather_facts: false
+  vars:
+    # A later play installs the canary, so Prometheus may not have its metrics yet.
+    __monitoring_canaries: "{{ monitoring_canary_hosts | default('vault_canary') }}"
+    __monitoring_rules_planned_components: "{{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', __monitoring_canaries) else [] }}"
   roles:
     - role: custodes.security_dr.monitoring_rules
 

@@ -113,9 +113,10 @@ def monitoring_rules(
     scrape_configs: Sequence[Mapping[str, Any]] = (),
     other_jobs: bool = True,
     installed: str = "",
+    _plan: Mapping[str, Any] | None = None,
 ) -> dict[str, Any]:
-    """Return the rules for one Prometheus server; see DOCUMENTATION."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import targets
+    """Return the rules for one Prometheus server; see DOCUMENTATION. `_plan` is private to the role."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import fitting, targets
     from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.budget import describe_late_alerts
     from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.earlier_names import (
         choose_names,
@@ -126,12 +127,19 @@ def monitoring_rules(
 
     try:
         source = rename_alerts(source, choose_names(overrides or {}, installed))
-        standard = select(source, components, jobs or {}, prometheus, labels or {})
+        discovered = {}
+        if _plan:
+            source = fitting.fit_expressions(source, _plan)
+            discovered = _plan["jobs"]
+        standard = select(source, components, jobs or {}, prometheus, labels or {}, discovered)
         rules = apply_overrides(standard, overrides or {}, runbook_url, source)
         targets.check_cluster_labels(scrape_configs, jobs or {})
-        expected = targets.count_expected(source, jobs or {}, scrape_configs, other_jobs, expected_targets or {})
+        all_jobs = {**discovered, **(jobs or {})}
+        expected = targets.count_expected(source, all_jobs, scrape_configs, other_jobs, expected_targets or {})
     except AlertingError as error:
         raise AnsibleFilterError(str(error)) from error
+    if _plan:
+        rules = fitting.omit_unfit_alerts(rules, _plan, overrides or {}, Display().warning)
     for warning in describe_late_alerts(standard, rules):
         Display().warning(warning)
     return targets.add_expected(rules, expected)

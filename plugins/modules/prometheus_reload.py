@@ -66,8 +66,9 @@ options:
     description:
       - How to reload Prometheus. V(service) uses C(systemctl reload), which sends a signal. V(http) sends a request,
         which Prometheus accepts only if it was started with C(--web.enable-lifecycle).
+      - V(signal) sends SIGHUP to the process, which must not run in a container. It was added in version 1.3.0.
     type: str
-    choices: [service, http]
+    choices: [service, http, signal]
     default: service
   service:
     description:
@@ -133,12 +134,17 @@ slow_scrapes:
 
 import os
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.coverage import describe_gaps
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.process import (
+    read_service,
+    send_reload_signal,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import (
     Http,
     Prometheus,
@@ -154,7 +160,7 @@ SPEC = {
     "contents": {"type": "dict", "default": {}},
     "files": {"type": "list", "elements": "path", "default": []},
     "force": {"type": "bool", "default": False},
-    "method": {"type": "str", "choices": ["service", "http"], "default": "service"},
+    "method": {"type": "str", "choices": ["service", "http", "signal"], "default": "service"},
     "service": {"type": "str", "default": "prometheus"},
     "jobs": {"type": "list", "elements": "str", "default": []},
     "cluster_jobs": {"type": "list", "elements": "str", "default": []},
@@ -176,12 +182,10 @@ def reload_with_systemd(module: SecurityDrModule) -> None:
 def check_service(module: SecurityDrModule) -> None:
     """Raise AlertingError if systemd could not reload the service."""
     service = module.params["service"]
-    output = "systemctl is not installed"
-    if module.get_bin_path("systemctl"):
-        _status, output = module.run_program(["systemctl", "show", "--property=CanReload,ActiveState", service])
-    if not {"CanReload=yes", "ActiveState=active"} <= set(output.split()):
+    found = read_service(service, module.run_program)
+    if found.pid is None:
         raise AlertingError(
-            f"Cannot reload the service {service}: {' '.join(output.split())}. Nothing was changed. Set "
+            f"Cannot reload the service {service}: {found.state}. Nothing was changed. Set "
             "monitoring_rules_service to a running unit with ExecReload, or monitoring_rules_reload to http."
         )
 
@@ -201,12 +205,18 @@ def reload_if_needed(module: SecurityDrModule) -> dict[str, object]:
     attempt = Reload(server, expected, get_latest_mtime([*options["rules"], *options["files"]]))
     if options["method"] == "http" and not server.is_lifecycle_enabled():
         raise AlertingError(format_lifecycle_error(http.url))
+    if options["method"] == "signal":
+        send_reload_signal(server.get_flags(), check_mode=True)
     needed = options["force"] or attempt.is_needed()
     if options["force"] and module.check_mode and options["method"] == "service":
         check_service(module)
     if needed and not module.check_mode:
-        trigger = server.reload if options["method"] == "http" else lambda: reload_with_systemd(module)
-        attempt.trigger_and_wait(trigger, time.time, time.sleep, options["timeout"])
+        triggers: dict[str, Callable[[], None]] = {
+            "http": server.reload,
+            "service": lambda: reload_with_systemd(module),
+            "signal": lambda: send_reload_signal(server.get_flags()),
+        }
+        attempt.trigger_and_wait(triggers[options["method"]], time.time, time.sleep, options["timeout"])
         for warning in attempt.list_warnings():
             module.warn(warning)
     if options["components"] and not (needed and module.check_mode):
@@ -216,7 +226,7 @@ def reload_if_needed(module: SecurityDrModule) -> dict[str, object]:
     for job, interval in slow.items():
         module.warn(
             f"Targets of the job {job} are scraped every {interval:g} s: "
-            "their alerts may take more than 2 minutes to fire. Above 30 s, the alerts on a rate cannot fire at all."
+            "their alerts may take more than 2 minutes to fire."
         )
     alerts = {path: [rule.name for rule in rules if rule.is_alert] for path, rules in expected.items()}
     return {"changed": needed, "alerts": alerts, "slow_scrapes": slow}

@@ -9,19 +9,14 @@ import json
 from contextlib import ExitStack
 
 import pytest
-import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.coverage import (
-    JOBS,
-    SERIES,
     describe_gaps,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.preview import preview
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Prometheus as Client
 from lab.exporter import Exporter
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
-from tools.checkout import ROOT
 
 NODE = "node_filesystem_avail_bytes 1\nhost_detection_last_run_timestamp_seconds 1\n"
 FAST = {"scrape_interval": "1s", "scrape_timeout": "1s"}
@@ -55,12 +50,12 @@ def test_the_job_that_has_the_series_is_named(estate):
     ("component", "names", "expected"),
     [
         ("host_detection", {}, []),
-        ("alertmanager", {}, ["no target of the job alertmanager"]),
-        ("alertmanager", {"alertmanager": "broken"}, ["cannot scrape"]),
-        ("host_detection", {"node": ["node_exporter", "second"]}, ["no target of the job second"]),
-        ("loki", {}, ["loki_request_duration_seconds_count"]),
-        ("vault_canary", {}, ["vault_canary_last_run_timestamp_seconds"]),
-        ("certificates", {}, ["x509_cert_not_after"]),
+        ("alertmanager", {}, ["no metrics of alertmanager"]),
+        ("alertmanager", {"alertmanager": "broken"}, ["cannot scrape", "no metrics of alertmanager"]),
+        ("host_detection", {"node": ["node_exporter", "second"]}, ["job second"]),
+        ("loki", {}, ["loki"]),
+        ("vault_canary", {}, ["vault_canary"]),
+        ("certificates", {}, ["certificates"]),
     ],
 )
 def test_each_gap_of_an_enabled_component_is_one_warning(estate, component, names, expected):
@@ -125,18 +120,3 @@ def test_only_the_vault_node_without_a_telemetry_block_is_reported(lab, tmp_path
         wait_for("two scrapes", lambda: len(server.query("count by (instance) (vault_core_unsealed)")) == 2, 60)
         (warning,) = describe_gaps(connect(server), ["vault"], {}, wait=90)
     assert [address in warning for address in addresses] == [False, False, True]
-    assert "prometheus_retention_time" in warning
-
-
-def test_the_rules_read_the_checked_series():
-    rules = "".join(path.read_text() for path in ROOT.glob("roles/*/files/*.rules.yml"))
-    names = [job.series for job in JOBS.values()] + [n for text, _advice in SERIES.values() for n in text.split(" or ")]
-    assert [name for name in names if name not in rules] == []
-
-
-def test_the_preview_counts_existing_series_and_new_jobs(estate):
-    groups = [yaml.safe_load(path.read_text())["groups"][0] for path in ROOT.glob("roles/*/files/*.rules.yml")]
-    options = {"groups": groups, "components": [], "job_names": {}, "install": True}
-    alerts = set(preview(estate, {**options, "written_jobs": ["prometheus", "node_exporter", "vault"]}, print))
-    assert alerts >= {"AlertmanagerDown", "LogPipelineDown", "VaultCanarySilent", "VaultSnapshotMetricsMissing"}
-    assert not alerts & {"Watchdog", "PrometheusDown", "PrometheusStorageFailing", "HostDetectionSilent", "VaultSealed"}

@@ -96,19 +96,12 @@ def count_changes(result: Finished) -> int:
 
 
 @pytest.mark.extra
-def test_check_mode_writes_nothing(site: Site, tmp_path: Path) -> None:
+def test_check_mode_writes_nothing(site: Site) -> None:
     before = site.files()
     result = site.converge("--check", "--diff", monitoring_rules_components=["vault"])
     assert count_changes(result) > 0
-    assert "no target of the job vault" in result.flat_output
-    assert "VaultNodeLost, VaultSealed" in result.flat_output
+    assert "no metrics of vault" in result.flat_output
     assert site.files() == before
-    result = site.converge(
-        "--check", monitoring_rules_directory=str(tmp_path / "rules"), monitoring_rules_components=[]
-    )
-    assert result.rc != 0
-    assert "Add this pattern to rule_files" in result.flat_output
-    assert not (tmp_path / "rules").exists()
 
 
 @pytest.fixture(scope="module")
@@ -139,7 +132,7 @@ def secondary(site: Site) -> Site:
     result = site.converge(monitoring_rules_dashboard_directory=str(site.rules.with_name("grafana")))
     assert result.rc == 0, result.output
     assert result.flat_output.count("HostClockSkew can take 335 s") == 1
-    assert "no target of the job prom.main" in result.flat_output
+    assert "no metrics of alertmanager, prometheus" in result.flat_output
     return site
 
 
@@ -203,8 +196,8 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site) ->
 def test_rules_that_prometheus_does_not_load_are_reported(secondary: Site, tmp_path: Path) -> None:
     result = secondary.converge(monitoring_rules_directory=str(tmp_path / "elsewhere"), monitoring_rules_overrides={})
     assert result.rc != 0
-    assert f"differ from {tmp_path / 'elsewhere'}/monitoring-health.yml: HostClockSkew differs" in result.flat_output
-    assert not list((tmp_path / "elsewhere").iterdir())
+    assert f"already loads {secondary.rules}/monitoring-health.yml" in result.flat_output
+    assert not (tmp_path / "elsewhere").exists()
 
 
 CHANGED_AND_NEW_FILES = {

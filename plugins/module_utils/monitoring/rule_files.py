@@ -39,7 +39,7 @@ def read_rules(path: str, groups: Optional[Sequence[Mapping[str, Any]]] = None) 
     Args:
         groups: the file's rule groups. Without this argument and without PyYAML, the rules have only a name.
     """
-    text = _read(path)
+    text = read_text(path)
     if not text:
         return []
     # Prometheus reports the error of an invalid file. The role must still be able to replace that file.
@@ -61,7 +61,8 @@ def _parse_groups(text: str) -> Any:
         return None
 
 
-def _read(path: str) -> str:
+def read_text(path: str) -> str:
+    """Return the text of a rule file, or "" if the file does not exist. Raises AlertingError."""
     try:
         file = service_paths.read(path, MAX_BYTES)
         return file.data.decode() if file else ""

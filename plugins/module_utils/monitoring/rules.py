@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Collection, Mapping
 from typing import Any
@@ -17,7 +18,7 @@ DEFAULT_COMPONENT = "prometheus"
 # The label pattern is Prometheus' model.LabelNameRE. The job pattern is strict because job names are inserted into
 # PromQL strings without escaping.
 _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*\Z")
-_JOB_NAME = re.compile(r"[a-zA-Z0-9_.:/-]+\Z")
+JOB_NAME = re.compile(r"[a-zA-Z0-9 _.:/-]+\Z")
 _JOB_MATCHER = re.compile(r'\bjob(=~?) ?"([^"]*)"')
 # Labels that route alerts or distinguish them. A rule fails if two of its alerts get the same labels.
 _RESERVED = frozenset(
@@ -57,6 +58,7 @@ def select(
     job_names: Mapping[str, Any],
     prometheus: str,
     labels: Mapping[str, Any],
+    discovered: Mapping[str, Any] | None = None,
 ) -> dict[str, Any]:
     """Return the rules for one Prometheus.
 
@@ -67,6 +69,7 @@ def select(
         prometheus: the name of this Prometheus, for the `prometheus` label on the alerts about the server itself.
             Two servers that share an Alertmanager need separate heartbeats.
         labels: additional labels for every alert.
+        discovered: the defaults for `job_names`. Several of them may have the same name.
 
     Returns:
         The content of a new rule file. The source is not modified.
@@ -76,19 +79,25 @@ def select(
     """
     reject_unknown("component", enabled_components, components(source))
     reject_unknown("job", job_names, jobs(source))
-    for job, value in job_names.items():
-        names = get_names(job, job_names)
-        if not names or not all(isinstance(name, str) and _JOB_NAME.match(name) for name in names):
-            raise AlertingError(f"{value!r} is not a valid job name for rules: use letters, digits and _.:/-")
+    check_job_names(job_names)
     _reject_duplicate_jobs(jobs(source), job_names)
     check_labels(labels)
 
+    job_names = {**(discovered or {}), **job_names}
     selected_components = {*enabled_components, DEFAULT_COMPONENT}
     groups = []
     for group in source["groups"]:
         rules = [rule for rule in group["rules"] if _get_component(rule) in selected_components]
         groups.append({**group, "rules": [_customize_rule(rule, job_names, prometheus, labels) for rule in rules]})
     return {"groups": groups}
+
+
+def check_job_names(job_names: Mapping[str, Any]) -> None:
+    """Raise AlertingError unless these names can be inserted into expressions."""
+    for job, value in job_names.items():
+        names = get_names(job, job_names)
+        if not names or not all(isinstance(name, str) and JOB_NAME.match(name) for name in names):
+            raise AlertingError(f"{value!r} is not a valid job name for rules: use letters, digits, spaces and _.:/-")
 
 
 def check_labels(labels: Mapping[str, Any]) -> None:
@@ -113,10 +122,20 @@ def _customize_rule(
 ) -> dict[str, Any]:
     server = {"prometheus": prometheus} if rule.get("alert") in _ABOUT_THIS_SERVER else {}
     extra_labels = {**labels, **server} if "alert" in rule else {}
-    return {**rule, "expr": _rename_jobs(rule["expr"], job_names), "labels": {**rule["labels"], **extra_labels}}
+    return {**rule, "expr": rename_jobs(rule["expr"], job_names), "labels": {**rule["labels"], **extra_labels}}
 
 
-def _rename_jobs(expression: str, job_names: Mapping[str, str]) -> str:
+def restrict_instances(expression: str, instances: Mapping[str, Collection[str]]) -> str:
+    """Return an expression in which each matcher for one of these jobs selects only the given instances."""
+    for job, names in instances.items():
+        pattern = json.dumps("|".join(map(re.escape, names)), ensure_ascii=False)
+        expression = expression.replace(f'job="{job}"', f'job="{job}", instance=~{pattern}')
+    return expression
+
+
+def rename_jobs(expression: str, job_names: Mapping[str, Any]) -> str:
+    """Return an expression with the actual job names."""
+
     def matcher(match: re.Match[str]) -> str:
         names = [name for job in match[2].split("|") for name in get_names(job, job_names)]
         if names == match[2].split("|"):

@@ -24,9 +24,14 @@
   ansible.builtin.import_tasks: peers.yml
   when: alertmanager_routes_install | bool and alertmanager_routes_service | length > 0
 
+- name: Report that Alertmanager keeps its routes
+  ansible.builtin.debug:
+    msg: No receivers or routes are set, so Alertmanager stays unchanged.
+  when: not __alertmanager_routes_managed
+
 - name: Start and configure Alertmanager
   # In check mode, the package may not be installed yet.
-  when: not (ansible_check_mode and __alertmanager_routes_installed is changed)
+  when: __alertmanager_routes_managed and not (ansible_check_mode and __alertmanager_routes_installed is changed)
   block:
     - name: Start and enable Alertmanager
       ansible.builtin.service:

@@ -10,3 +10,16 @@ __alertmanager_routes_peers_stale: >-
   or (__alertmanager_routes_has_peers and __alertmanager_routes_pid != '0'
   and alertmanager_routes_peers | map('regex_replace', '^', '--cluster.peer=') | difference(__alertmanager_routes_arguments) | length > 0) }}
 __alertmanager_routes_has_peers: "{{ alertmanager_routes_peers | length > 0 and alertmanager_routes_state == 'present' }}"
+__alertmanager_routes_settings:
+  - "{{ alertmanager_routes_receivers }}"
+  - "{{ alertmanager_routes_default }}"
+  - "{{ alertmanager_routes_critical }}"
+  - "{{ alertmanager_routes_watchdog }}"
+  - "{{ alertmanager_routes_smtp }}"
+  - "{{ alertmanager_routes_config }}"
+  - "{{ alertmanager_routes_templates }}"
+  - "{{ alertmanager_routes_mute_time_intervals }}"
+  - "{{ alertmanager_routes_replace | bool }}"
+  - "{{ alertmanager_routes_install | bool }}"
+  - "{{ alertmanager_routes_state == 'absent' }}"
+__alertmanager_routes_managed: "{{ __alertmanager_routes_settings is any }}"

@@ -7,11 +7,11 @@ monitoring_rules_state: present
 monitoring_rules_install: false
 
 # Components that this Prometheus monitors, in addition to Prometheus itself. On a secondary server that monitors the primary,
-# [alertmanager] is enough.
-monitoring_rules_components: "{{ __monitoring_rules_defaults.components }}"
+# [alertmanager] is enough. By default, an existing Prometheus gets the components that it scrapes, and a new one gets all.
+monitoring_rules_components: "{{ __monitoring_rules_plan.components }}"
 # Name of this Prometheus server. It is added as a label to the Watchdog alert. Each Prometheus has its own heartbeat.
 monitoring_rules_name: "{{ inventory_hostname }}"
-# Your job names, if they differ from the role's: {vault: vault-prod, node: node-exporter}.
+# Your job names, instead of the discovered ones: {vault: vault-prod, node: node-exporter}.
 monitoring_rules_jobs: {}
 # Additional labels for every alert: {team: security}.
 monitoring_rules_labels: {}
@@ -38,15 +38,15 @@ monitoring_rules_alertmanagers: []
 # Additional options for prometheus.yml, such as {global: {external_labels: {region: eu}}, remote_write: […]}.
 monitoring_rules_config: {}
 
-# Directory for the rule files. rule_files in prometheus.yml must include *.yml in this directory.
-monitoring_rules_directory: /etc/prometheus/rules
-monitoring_rules_promtool: promtool
+# Directory for the rule files. By default, one that Prometheus reads, or `rules` beside prometheus.yml.
+monitoring_rules_directory: "{{ __monitoring_rules_plan.directory }}"
+monitoring_rules_promtool: "{{ __monitoring_rules_plan.promtool }}"
 
 # Directory on this host from which Grafana provisions dashboards. If empty, the role installs no dashboard.
 monitoring_rules_dashboard_directory: ""
 
-# How to reload Prometheus: service (systemd sends a signal), or http (needs --web.enable-lifecycle).
-monitoring_rules_reload: service
+# How to reload Prometheus: service (systemd sends a signal), http (needs --web.enable-lifecycle) or signal. By default, the first that works.
+monitoring_rules_reload: "{{ __monitoring_rules_plan.reload }}"
 monitoring_rules_service: prometheus
 # Address of Prometheus as seen from the host.
 monitoring_rules_url: http://127.0.0.1:9090

@@ -20,7 +20,8 @@ argument_specs:
       monitoring_rules_components:
         description: >-
           Components that this Prometheus monitors, in addition to Prometheus itself. A secondary server that monitors the primary
-          needs only V(alertmanager).
+          needs only V(alertmanager). By default, an existing Prometheus keeps its installed components, and gets those that it scrapes.
+          With O(monitoring_rules_install) and on Kubernetes, the default is all components.
         type: list
         elements: str
         choices: [alertmanager, grafana, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
@@ -30,7 +31,9 @@ argument_specs:
           name.
         type: str
       monitoring_rules_jobs:
-        description: Mapping from the job names in the rules to your own job names. A value is one name or a list. Each name must be unique.
+        description: >-
+          Mapping from the job names in the rules to your own job names. A value is one name or a list. Each name must be unique.
+          On an existing Prometheus, the role discovers the jobs that you omit.
         type: dict
         default: {}
       monitoring_rules_labels:
@@ -86,24 +89,23 @@ argument_specs:
         type: dict
         default: {}
       monitoring_rules_directory:
-        description: Directory for the rule files. The Prometheus C(rule_files) setting must include C(*.yml) in this directory.
+        description: >-
+          Directory for the rule files, which the role adds to C(rule_files) if needed. The default is a directory that Prometheus reads, or else
+          C(rules) beside its configuration. For a new Prometheus and for a container, it is C(/etc/prometheus/rules).
         type: path
-        default: /etc/prometheus/rules
       monitoring_rules_dashboard_directory:
         description: Directory on this host from which Grafana provisions dashboards. If empty, no dashboard is installed.
         type: str
         default: ""
       monitoring_rules_promtool:
-        description: Path to promtool, which checks the rules before they are installed.
+        description: Path to promtool, which checks the rules before they are installed. By default, the role searches C(PATH), and then beside Prometheus.
         type: str
-        default: promtool
       monitoring_rules_reload:
         description: >-
           How to reload Prometheus. V(service) uses systemd, which sends a signal. V(http) needs
-          C(--web.enable-lifecycle).
+          C(--web.enable-lifecycle). V(signal) sends SIGHUP to the process. The default is the first of these that is available.
         type: str
-        choices: [service, http]
-        default: service
+        choices: [service, http, signal]
       monitoring_rules_service:
         description: Name of the Prometheus systemd service.
         type: str

@@ -13,11 +13,16 @@
   no_log: true
   register: __monitoring_rules_previous_files
 
+- name: Fail if the operator must add the rules to the configuration
+  ansible.builtin.fail:
+    msg: "{{ __monitoring_rules_edited_config.problem }}"
+  when: __monitoring_rules_adds_entries and 'problem' in __monitoring_rules_edited_config
+
 - name: Create the rules directory
   custodes.security_dr.safe_directory:
     path: "{{ monitoring_rules_directory }}"
     mode: "0755"
-  when: __monitoring_rules_present
+  when: __monitoring_rules_present and not __monitoring_rules_plan.has_directory
 
 - name: Write the rules
   custodes.security_dr.safe_file:
@@ -55,13 +60,13 @@
 
 - name: Back up the configuration if this role did not write it
   custodes.security_dr.safe_file:
-    path: "{{ __monitoring_rules_config_file }}.orig"
+    path: "{{ __monitoring_rules_backup_file }}"
     content: "{{ __monitoring_rules_config_stat.content }}"
     uid: "{{ __monitoring_rules_config_stat.uid }}"
     gid: "{{ __monitoring_rules_config_stat.gid }}"
     mode: "{{ __monitoring_rules_config_stat.mode }}"
   when:
-    - __monitoring_rules_present and monitoring_rules_install | bool and __monitoring_rules_config_unmanaged
+    - __monitoring_rules_present and __monitoring_rules_writes_config and __monitoring_rules_config_unmanaged
     # Never overwrite an existing backup, because only the first backup contains the original configuration.
     - __monitoring_rules_existing.files | selectattr('path', 'in', __monitoring_rules_backup_files) | length == 0
   diff: false
@@ -81,3 +86,16 @@
   # Show the diff only if this role wrote the existing configuration. Any other configuration may contain secrets.
   diff: "{{ __monitoring_rules_show_diff and not __monitoring_rules_config_unmanaged }}"
   register: __monitoring_rules_configured
+
+- name: Add the rules to rule_files
+  custodes.security_dr.safe_file:
+    path: "{{ __monitoring_rules_config_file }}"
+    content: "{{ __monitoring_rules_edited_config.content }}"
+    uid: "{{ __monitoring_rules_config_stat.uid }}"
+    gid: "{{ __monitoring_rules_config_stat.gid }}"
+    mode: "{{ __monitoring_rules_config_stat.mode }}"
+    # promtool checks a copy in another directory, where relative paths lead nowhere. The reload checks the rest.
+    validate: ["{{ monitoring_rules_promtool }}", check, config, --syntax-only]
+  when: __monitoring_rules_adds_entries
+  diff: false
+  register: __monitoring_rules_extended

@@ -10,7 +10,12 @@
     mode: "0644"
   # The previous manifest may contain secrets.
   diff: false
+  # An earlier play may have discovered another Prometheus on this host.
+  vars:
+    __monitoring_rules_plan: "{{ __monitoring_rules_standard_plan }}"
 
 - name: Apply the PrometheusRule manifest
   ansible.builtin.include_tasks: apply.yml
   when: monitoring_rules_kubernetes_apply | bool
+  vars:
+    __monitoring_rules_plan: "{{ __monitoring_rules_standard_plan }}"

@@ -22,16 +22,12 @@
 - name: Install or remove the dashboard
   ansible.builtin.import_tasks: dashboard.yml
 
-- name: List the alerts that would have no series
-  custodes.security_dr._monitoring_preview:
-    url: "{{ monitoring_rules_url }}"
-    ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
-    url_username: "{{ monitoring_rules_username | default(omit, true) }}"
-    url_password: "{{ monitoring_rules_password | string if monitoring_rules_password else omit }}"
-    groups: "{{ __monitoring_rules_customized.groups | selectattr('name', 'in', __monitoring_rules_enabled_groups) }}"
-    directory: "{{ monitoring_rules_directory }}"
-    components: "{{ __monitoring_rules_checked_components }}"
-    job_names: "{{ monitoring_rules_jobs }}"
-    written_jobs: "{{ __monitoring_rules_scrape_configs | map(attribute='job_name') }}"
-    install: "{{ monitoring_rules_install }}"
-  when: ansible_check_mode and __monitoring_rules_present
+- name: Show the selected rules
+  ansible.builtin.debug:
+    msg:
+      components: "{{ __monitoring_rules_checked_components | join(', ') }}"
+      jobs: "{{ __monitoring_rules_job_names }}"
+      directory: "{{ monitoring_rules_directory }}"
+      added to rule_files: "{{ __monitoring_rules_plan.entries }}"
+      reload: "{{ monitoring_rules_reload }}"
+  when: __monitoring_rules_present

@@ -1,4 +1,28 @@
 ---
+- name: Discover the jobs, the components and the paths of Prometheus
+  custodes.security_dr._monitoring_plan:
+    url: "{{ monitoring_rules_url }}"
+    ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
+    url_username: "{{ monitoring_rules_username | default(omit, true) }}"
+    url_password: "{{ monitoring_rules_password | string if monitoring_rules_password else omit }}"
+    timeout: 30
+    directory: "{{ monitoring_rules_directory }}"
+    components: "{{ monitoring_rules_components }}"
+    planned_components: "{{ __monitoring_rules_planned_components | default([]) }}"
+    job_names: "{{ monitoring_rules_jobs }}"
+    written_jobs: "{{ __monitoring_rules_scrape_configs | map(attribute='job_name') }}"
+    counted_jobs: "{{ monitoring_rules_expected_targets | list }}"
+    service: "{{ monitoring_rules_service }}"
+    install: "{{ monitoring_rules_install }}"
+    alertmanagers: "{{ monitoring_rules_alertmanagers | reject('search', '@') }}"
+    own_routes: "{{ __monitoring_rules_own_routes }}"
+    state: "{{ monitoring_rules_state }}"
+  vars:
+    # The defaults of these variables are the result of this task. Here, they show that the operator has set no value.
+    __monitoring_rules_plan: {directory: auto, components: [auto]}
+  when: not (monitoring_rules_install | bool and __monitoring_rules_own_routes)
+  register: __monitoring_rules_discovery
+
 - name: Check that promtool runs
   ansible.builtin.command:
     argv: ["{{ monitoring_rules_promtool }}", --version]
@@ -49,7 +73,7 @@
 - name: Check that the existing Prometheus can be reloaded
   custodes.security_dr.prometheus_reload:
   module_defaults:
-    custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'cluster_jobs': __monitoring_rules_cluster_jobs}) }}"
+    custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload }}"
   check_mode: true
   changed_when: false
   when: not monitoring_rules_install | bool

@@ -19,7 +19,7 @@
 
 - name: Remove the configuration backup that this run created
   custodes.security_dr.safe_file:
-    path: "{{ __monitoring_rules_config_file }}.orig"
+    path: "{{ __monitoring_rules_backup_file }}"
     state: absent
   when: __monitoring_rules_config_backup is defined and __monitoring_rules_config_backup is changed
 
@@ -33,8 +33,11 @@
 
 - name: Fail with the original error
   ansible.builtin.fail:
-    msg: "{{ __monitoring_rules_messages | select | join(' ') }} {{ 'Nothing was changed.' if ansible_check_mode else 'The previous files were restored.' }}"
+    msg: >-
+      {{ __monitoring_rules_messages | select | join(' ') }}
+      {{ 'The previous files were restored.' if __monitoring_rules_restored else 'No file was changed.' }}
   vars:
+    __monitoring_rules_restored: "{{ __monitoring_rules_changed_paths | length > 0 and not ansible_check_mode }}"
     __monitoring_rules_results: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"
     __monitoring_rules_failed: "{{ __monitoring_rules_results | selectattr('failed', 'defined') | selectattr('failed') }}"
     __monitoring_rules_messages: >-

@@ -30,10 +30,10 @@
   module_defaults:
     custodes.security_dr.prometheus_reload: >-
       {{ __monitoring_rules_reload | combine({'force': __monitoring_rules_files_changed,
-      'components': __monitoring_rules_checked_components, 'job_names': monitoring_rules_jobs,
+      'components': __monitoring_rules_checked_components, 'job_names': __monitoring_rules_job_names,
       'contents': dict(__monitoring_rules_customized.groups | groupby('name') | map('list'))}) }}
   when: not (ansible_check_mode and monitoring_rules_install | bool)
   vars:
     __monitoring_rules_files_changed: >-
       {{ __monitoring_rules_written is changed or __monitoring_rules_removed is changed or __monitoring_rules_scrape_written is changed
-      or __monitoring_rules_scrape_removed is changed or __monitoring_rules_configured is changed }}
+      or __monitoring_rules_scrape_removed is changed or __monitoring_rules_configured is changed or __monitoring_rules_extended is changed }}

@@ -1,6 +1,30 @@
 ---
-__monitoring_rules_defaults:
+# The plan for a Prometheus that the role installs, and for Kubernetes. For an existing server, _monitoring_plan replaces these values.
+__monitoring_rules_standard_plan:
   components: [alertmanager, grafana, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
+  directory: /etc/prometheus/rules
+  has_directory: false
+  promtool: promtool
+  reload: service
+  config_file: /etc/prometheus/prometheus.yml
+  entries: [] # the patterns that rule_files lacks
+  jobs: {}
+  instances: {} # the targets of each kind that shares a job
+  record: "" # a comment with the jobs and instances, for the next run
+  intervals: {}
+  shortest_interval: 0
+  unfit: {} # the reason for each alert that would fire without a failure
+  routes: [] # of each Alertmanager, if Watchdog is new
+  external_labels: {}
+__monitoring_rules_plan: >-
+  {{ __monitoring_rules_standard_plan | combine(__monitoring_rules_discovery.plan | default('{}' | b64encode) | b64decode | from_json) }}
+__monitoring_rules_job_names: "{{ __monitoring_rules_plan.jobs | combine(monitoring_rules_jobs) }}"
+__monitoring_rules_own_routes: "{{ groups.all | map('extract', hostvars) | selectattr('alertmanager_routes_critical', 'defined') | list | length > 0 }}"
+__monitoring_rules_adds_entries: "{{ __monitoring_rules_plan.entries | length > 0 }}"
+__monitoring_rules_writes_config: "{{ monitoring_rules_install | bool or __monitoring_rules_adds_entries }}"
+__monitoring_rules_edited_config: >-
+  {{ __monitoring_rules_config_stat.content | default('')
+  | custodes.security_dr._with_rule_files(__monitoring_rules_plan.entries, __monitoring_rules_config_file) }}
 __monitoring_rules_root: "{{ role_path | dirname }}"
 # Each set of rules has one source file. Rules for other roles are stored in the role that writes their metrics.
 __monitoring_rules_sources:
@@ -20,7 +44,7 @@ __monitoring_rules_customized: >-
   {{ __monitoring_rules_all_rules | custodes.security_dr.monitoring_rules(monitoring_rules_components
   | difference(__monitoring_rules_external_components), monitoring_rules_name, monitoring_rules_jobs, monitoring_rules_labels,
   overrides=monitoring_rules_overrides, runbook_url=__monitoring_rules_runbook_url, expected_targets=monitoring_rules_expected_targets,
-  scrape_configs=__monitoring_rules_scrape_configs, installed=__monitoring_rules_installed,
+  scrape_configs=__monitoring_rules_scrape_configs, installed=__monitoring_rules_installed, _plan=__monitoring_rules_plan,
   other_jobs=not monitoring_rules_install | bool or 'scrape_config_files' in monitoring_rules_config) }}
 __monitoring_rules_installed: >-
   {{ __monitoring_rules_previous_files.files | default([]) | selectattr('path', 'in', __monitoring_rules_paths)
@@ -40,20 +64,22 @@ __monitoring_rules_checked_components: "{{ (['prometheus'] + monitoring_rules_co
 __monitoring_rules_paths: >-
   {{ __monitoring_rules_sources.keys() | map('regex_replace', '^(.*)$', monitoring_rules_directory ~ '/\1.yml') | list }}
 __monitoring_rules_other_files: >-
-  {{ [monitoring_rules_scrape_file] | select | list + ([__monitoring_rules_config_file] if monitoring_rules_install | bool else []) }}
+  {{ [monitoring_rules_scrape_file] | select | list + ([__monitoring_rules_config_file] if __monitoring_rules_writes_config else []) }}
 # The files that this run wrote or removed.
 __monitoring_rules_changed_results: >-
   {{ ((__monitoring_rules_written | default({})).results | default([]) + (__monitoring_rules_removed | default({})).results | default([])
-  + [__monitoring_rules_scrape_written | default({}), __monitoring_rules_scrape_removed | default({}), __monitoring_rules_configured | default({})])
+  + [__monitoring_rules_scrape_written | default({}), __monitoring_rules_scrape_removed | default({}), __monitoring_rules_configured | default({}),
+  __monitoring_rules_extended | default({})])
   | selectattr('changed', 'defined') | selectattr('changed') | list }}
 __monitoring_rules_changed_paths: "{{ __monitoring_rules_changed_results | map(attribute='path', default='') | select | unique }}"
 
 __monitoring_rules_package: prometheus
 __monitoring_rules_hold_file: /run/systemd/system/prometheus.service.d/custodes-not-configured.conf
-__monitoring_rules_config_file: /etc/prometheus/prometheus.yml
+__monitoring_rules_config_file: "{{ __monitoring_rules_plan.config_file }}"
 __monitoring_rules_signature: "# Written by the role custodes.security_dr.monitoring_rules"
 __monitoring_rules_header: "{{ __monitoring_rules_signature }}, which replaces the whole file. Previous file: *.orig"
-__monitoring_rules_backup_files: "{{ [__monitoring_rules_config_file ~ '.orig'] if monitoring_rules_install | bool else [] }}"
+__monitoring_rules_backup_file: "{{ __monitoring_rules_config_file }}.{{ 'orig' if monitoring_rules_install | bool else 'before-custodes' }}"
+__monitoring_rules_backup_files: "{{ [__monitoring_rules_backup_file] if __monitoring_rules_writes_config else [] }}"
 __monitoring_rules_config_stat: >-
   {{ __monitoring_rules_previous_files.files | selectattr('path', 'equalto', __monitoring_rules_config_file) | first | default({}) }}
 # The files that the package or the operator wrote. Such a file may contain secrets.
@@ -125,12 +151,7 @@ __monitoring_rules_reload:
 # Jobs whose alerts must reach a receiver within two minutes.
 __monitoring_rules_jobs: >-
   {{ ['prometheus', 'alertmanager', 'vault', 'vault-health', 'fluent-bit', 'loki', 'loki-ready']
-  | difference(monitoring_rules_jobs) + monitoring_rules_jobs.values() | list | flatten }}
-# Vault jobs that another tool configures. The filter checks the labels in the jobs that this role writes.
-__monitoring_rules_cluster_jobs: >-
-  {{ [monitoring_rules_jobs.vault | default('vault'), monitoring_rules_jobs['vault-health'] | default('vault-health')] | flatten
-  | difference(__monitoring_rules_scrape_configs | map(attribute='job_name'))
-  if __monitoring_rules_present and 'vault' in monitoring_rules_components else [] }}
+  | difference(__monitoring_rules_job_names) + __monitoring_rules_job_names.values() | list | flatten }}
 
 __monitoring_rules_manifest:
   apiVersion: monitoring.coreos.com/v1

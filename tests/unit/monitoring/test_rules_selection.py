@@ -103,7 +103,7 @@ def test_the_filter_plugin_returns_the_same_rules_and_errors_as_select() -> None
 
 def test_components_of_the_role_match_the_source() -> None:
     role_vars = yaml.safe_load((ROLE / "vars" / "main.yml").read_text())
-    default_components = set(role_vars["__monitoring_rules_defaults"]["components"])
+    default_components = set(role_vars["__monitoring_rules_standard_plan"]["components"])
     assert default_components - set(role_vars["__monitoring_rules_external_components"]) == ALL_COMPONENTS
     specs = yaml.safe_load((ROLE / "meta" / "argument_specs.yml").read_text())
     choices = specs["argument_specs"]["main"]["options"]["monitoring_rules_components"]["choices"]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The series that the collection's alerts need, and the matchers that recognize these alerts."""
+"""The matchers that recognize the collection's alerts."""
 
 from __future__ import annotations
 
@@ -10,20 +10,11 @@ import json
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alert_origin import COLLECTION_ALERTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import find_routes
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rule_inputs import (
-    find_alerts_without_series,
-)
 from tools.checkout import ROOT
 
 FILES = [yaml.safe_load(path.read_text()) for path in ROOT.glob("roles/*/files/*.rules.yml")]
 RULES = [rule for file in FILES for group in file["groups"] for rule in group["rules"]]
 ALERTS = {rule["alert"]: rule["labels"] for rule in RULES if "alert" in rule}
-
-
-def test_an_alert_is_listed_only_if_its_series_are_missing():
-    assert find_alerts_without_series(RULES, lambda *_selector: False) == sorted(ALERTS)
-    without_drills = find_alerts_without_series(RULES, lambda metric, _job: "drill" not in metric)
-    assert without_drills == ["DrillFindingsOpen", "DrillOverdue"]
 
 
 def test_the_routes_recognize_every_alert():

@@ -1,0 +1,178 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read an existing Prometheus on its host, and plan the installation of the rules. `fitting` applies the plan."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import time
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from ..base.errors import AlertingError
+from ..base.service_paths import resolve
+from ..base.untrusted import load_json
+from . import coverage, rule_paths
+from .process import find_process, find_promtool
+from .prometheus import Http, Prometheus
+from .rule_files import read_text
+from .rules import DEFAULT_COMPONENT, check_job_names, get_names
+from .selection import Installed, Selection, parse_installed
+
+AUTO = "auto"
+"""The value of a variable that the operator has not set."""
+_FIRST_SCRAPE_SECONDS = 75.0
+"""Time for the service discovery, and for the default scrape interval and timeout of Prometheus."""
+
+Options = Mapping[str, Any]
+Warn = Callable[[str], None]
+
+
+def make_plan(server: Prometheus, options: Options, service_pid: int | None, warn: Warn) -> dict[str, Any]:
+    """Return the keys of ``__monitoring_rules_plan`` that differ from their defaults.
+
+    Args:
+        options: the options of the module _monitoring_plan.
+        service_pid: the main process of the systemd service, if systemd can reload the service.
+
+    Raises:
+        AlertingError, FileError: the role cannot install the rules.
+    """
+    directory = options["directory"]
+    if options["install"]:
+        installed = _read_installed(rule_paths.DEFAULT_DIRECTORY if directory == AUTO else directory)
+        addresses = [f"http://{address}" for address in options["alertmanagers"]]
+        # On a new site, Alertmanager may not run yet.
+        return {"routes": _read_routes(addresses, installed, options)[0]}
+
+    flags = server.get_flags()
+    config = server.get_config_text()
+    pid = find_process(flags)
+    working_directory = str(server.get_runtime().get("CWD") or "/")
+    config_file = os.path.normpath(os.path.join(working_directory, str(flags.get("config.file"))))
+    patterns = rule_paths.read_patterns(config, working_directory)
+    if directory == AUTO:
+        directory = rule_paths.choose_directory(patterns, config_file if pid else "")
+    plan = {
+        "directory": directory,
+        "has_directory": os.path.isdir(directory),
+        "reload": choose_reload(pid, service_pid, server.is_lifecycle_enabled()),
+    }
+    if pid and not shutil.which("promtool"):
+        plan["promtool"] = find_promtool(pid) or "promtool"
+    if options["state"] == "absent":
+        return plan
+
+    plan.update(_plan_rules(server, config, _read_installed(directory), options, warn))
+    components = [DEFAULT_COMPONENT, *plan["components"]]
+    paths = [Path(directory, name) for component, name in rule_paths.FILES.items() if component in components]
+    entries = rule_paths.list_missing_entries(paths, patterns, server.get_config_status().rules, bool(pid))
+    if not pid and entries:
+        step = rule_paths.describe_manual_step(
+            config_file, entries, "the role found no process that reads it on this host"
+        )
+        raise AlertingError(f"{step} In a container, mount {directory} at the same path. Nothing was changed.")
+    if not pid and not os.path.exists(paths[0]):
+        warn(
+            f"The run fails unless rule_files ({', '.join(patterns)}) covers {directory}, or its mount in a container."
+        )
+    if entries:
+        plan.update(entries=entries, config_file=resolve(config_file))
+    return plan
+
+
+def choose_reload(pid: int | None, service_pid: int | None, has_lifecycle: bool) -> str:
+    """Return the method of prometheus_reload. Without a working one, that module explains what the service needs."""
+    if service_pid is not None and pid in (None, service_pid):
+        return "service"
+    if has_lifecycle:
+        return "http"
+    return "signal" if pid else "service"
+
+
+def _read_installed(directory: str) -> Installed:
+    texts = {name: read_text(os.path.join(directory, name)) for name in rule_paths.FILES.values()}
+    return parse_installed({name: text for name, text in texts.items() if text})
+
+
+def _plan_rules(server: Prometheus, config: str, installed: Installed, options: Options, warn: Warn) -> dict[str, Any]:
+    check_job_names(options["job_names"])
+    targets, pending = coverage.wait_for_scrapes(server, config, _FIRST_SCRAPE_SECONDS)
+    if pending:
+        warn(coverage.describe_pending(pending))
+    given = {kind: get_names(kind, options["job_names"]) for kind in options["job_names"]}
+    selection = Selection(server, installed, warn)
+    selection.choose_jobs(given, options["written_jobs"], options["counted_jobs"])
+
+    if AUTO in options["components"]:
+        demanded = {*options["components"], *options["planned_components"]} - {AUTO}
+        components = demanded | selection.list_components()
+    else:
+        demanded = set(options["components"])
+        components = demanded
+    for warning in coverage.describe_missing(components - set(options["planned_components"]), selection.systems):
+        warn(warning)
+    discovered = components - demanded
+    if DEFAULT_COMPONENT in selection.jobs:
+        discovered.discard(DEFAULT_COMPONENT)
+    else:
+        discovered.add(DEFAULT_COMPONENT)
+    unfit = selection.find_unfit_alerts(discovered)
+
+    routes, errors = _read_routes(_list_alertmanagers(server), installed, options)
+    if errors and not options["own_routes"]:
+        unfit["Watchdog"] = f"it always fires, and its routes are unknown ({errors[0]})"
+    intervals = {
+        kind: max((target.interval for target in targets if target.job in names), default=0)
+        for kind, names in selection.jobs.items()
+    }
+    return {
+        "components": sorted(components - {DEFAULT_COMPONENT}),
+        "jobs": selection.get_job_names(),
+        "instances": selection.instances,
+        "record": selection.format_record(),
+        "intervals": intervals,
+        "shortest_interval": min((target.interval for target in targets), default=0),
+        "unfit": unfit,
+        "routes": routes,
+        "external_labels": coverage.read_external_labels(config),
+    }
+
+
+def _list_alertmanagers(server: Prometheus) -> list[str]:
+    """Return the Alertmanagers. For some seconds after a reload, Prometheus lists none."""
+    loaded_at = min(server.get_config_status().loaded_at or 0, time.time())
+    while not (addresses := server.list_alertmanagers()) and time.time() < loaded_at + coverage.DISCOVERY_SECONDS:
+        time.sleep(1)
+    return addresses
+
+
+def _read_routes(addresses: Sequence[str], installed: Installed, options: Options) -> tuple[list[str], list[str]]:
+    """Return the routes that a new Watchdog alert would take, and an error for each unreadable Alertmanager."""
+    routes: list[str] = []
+    errors: list[str] = []
+    will_change = options["own_routes"] and options["check_mode"]
+    if "Watchdog" in installed.alerts or will_change:
+        return routes, errors
+    for address in addresses:
+        try:
+            # The login of Prometheus is not meant for another server.
+            status, body = Http(address, options["ca_cert"] or "", server_name="Alertmanager")("GET", "/api/v2/status")
+            routes.append(_drop_secrets(load_json(body, {"config": {"original": str}})["config"]["original"]))
+        except AlertingError as error:
+            errors.append(str(error))
+        except (ValueError, KeyError, TypeError):
+            errors.append(f"{address}/api/v2/status returned HTTP {status} without a configuration")
+    return routes, errors
+
+
+def _drop_secrets(config: str) -> str:
+    """Return the routes, and the receivers without their options. `config` is YAML as Alertmanager formats it."""
+    sections = dict(re.findall(r"(?m)^(\w+):\n((?:[- ].*\n|\n)*)", config))
+    lines = re.findall(r"(?m)^(?:- name: .*|  \w+_configs:)", sections["receivers"])
+    receivers = [line if line.startswith("-") else f"{line} [{{}}]" for line in lines]
+    return "\n".join(["route:", sections["route"], "receivers:", *receivers])
