@@ -55,7 +55,7 @@ CARELESS_RULES = (
     ),
     ("MachinesGone", 'absent(up{job="machines"})', "0s", "page"),
     ("BackupOld", "time() - max(vault_snapshot_last_success_timestamp_seconds) > 40", "0s", "page"),
-    ("ScanOld", "time() - max(host_detection_last_run_timestamp_seconds) > 40", "0s", "minor"),
+    ("ScanOld", "time() - min(host_detection_last_run_timestamp_seconds) > 40", "0s", "minor"),
     ("CertificateOld", "x509_cert_not_after - time() < 890", "0s", "later"),
     ("Forgotten", "count(up) > 0", "0s", "noise"),
 )

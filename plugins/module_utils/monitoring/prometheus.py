@@ -216,9 +216,12 @@ class Prometheus:
         active = self._get("/api/v1/alertmanagers").get("activeAlertmanagers") or []
         return sorted({re.sub(r"/api/v\d/alerts$", "", one.get("url") or "") for one in active})
 
-    def query(self, expression: str) -> list[Sample]:
-        """Return the result of an instant query, without native histograms. Raises AlertingError."""
-        rows = self._get("/api/v1/query?" + urlencode({"query": expression, "timeout": "10s"})).get("result") or []
+    def query(self, expression: str, moment: float | None = None) -> list[Sample]:
+        """Return the result of a query now or at a Unix time, without native histograms. Raises AlertingError."""
+        parameters = {"query": expression, "timeout": "10s"}
+        if moment:
+            parameters["time"] = str(moment)
+        rows = self._get("/api/v1/query?" + urlencode(parameters)).get("result") or []
         try:
             return [Sample(row.get("metric") or {}, float(row["value"][1])) for row in rows if row.get("value")]
         except (IndexError, TypeError, ValueError):

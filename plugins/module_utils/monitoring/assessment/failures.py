@@ -105,12 +105,17 @@ class Failures:
     def __init__(self, estate: Estate, now: float) -> None:
         self._estate = estate
         self._now = now
+        active = estate.read('vault_core_active == 1 or probe_http_status_code{instance=~".*/sys/health"} == 200')
+        nodes = estate.list_nodes("vault", "vault-health")
+        self._leaders = [node for node in nodes if any(reading.view in node.views for reading in active)]
 
     def _choose(self, nodes: Sequence[Node], describe: Callable[[Node], Failure]) -> Iterator[Failure]:
         living = [node for node in nodes if not node.is_down]
         if nodes and not living:
             reason = f"it cannot be scraped now: {nodes[0].views[0].target.error:.200}"
             yield Failure(nodes[0].name, outcome=Outcome(UNKNOWN, reason, "Repair the target, and assess again."))
+        # The loss of a standby is harder to notice than that of the leader.
+        living.sort(key=self._leaders.__contains__)
         yield from map(describe, self._estate.choose_nodes(living))
 
     def stop(self, *kinds: str) -> Iterator[Failure]:
@@ -145,10 +150,9 @@ class Failures:
                 yield Failure(server.url, dead=server, unseen=unseen)
 
     def lose_vault_node(self, lose: Callable[[Node], Failure]) -> Iterator[Failure]:
-        """Yield the loss of a node. A standby comes first, because its loss is the hardest to notice."""
+        """Yield the loss of a node, with the reaction of its cluster."""
         nodes = self._estate.list_nodes("vault", "vault-health")
-        active = self._estate.read('vault_core_active == 1 or probe_http_status_code{instance=~".*/health"} == 200')
-        leaders = [node for node in nodes if any(reading.view in node.views for reading in active)]
+        leaders = self._leaders
         autopilot = {"vault_autopilot_(node_)?healthy": _set(0), "vault_autopilot_failure_tolerance": _decrement}
         condition = "the leader's autopilot reports the node"
 
@@ -162,7 +166,7 @@ class Failures:
             failure.condition = f"{failure.condition}, or if {condition}" if failure.condition else condition
             return failure
 
-        yield from self._choose(sorted(nodes, key=leaders.__contains__), describe)
+        yield from self._choose(nodes, describe)
         for reading in self._estate.read("count by (job, instance) (vault_autopilot_node_healthy == 1)"):
             leader = next((node for node in leaders if reading.view in node.views), None)
             if leader and reading.value > len(nodes):

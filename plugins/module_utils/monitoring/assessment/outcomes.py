@@ -36,7 +36,7 @@ def choose_best(outcomes: Iterable[Outcome]) -> Outcome:
 
 def format_bound(seconds: float) -> str:
     """Return an upper bound for people. It is rounded up."""
-    for unit, name, limit in ((1, "s", 119), (60, "min", 120), (3600, "h", 72)):
+    for unit, name, limit in ((1, "s", 299), (60, "min", 120), (3600, "h", 72)):
         if seconds <= unit * limit:
             return f"{math.ceil(seconds / unit)} {name}"
     return f"{math.ceil(seconds / 86400)} days"

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import json
 import math
+import os
 import re
 import subprocess
 import tempfile
@@ -121,6 +122,8 @@ class Promtool:
                 result = subprocess.run(
                     [self._program, "test", "rules", "test.yml"],
                     cwd=directory,
+                    # Fewer garbage collections save CPU time.
+                    env={"GOGC": "400", **os.environ, "TMPDIR": directory},
                     capture_output=True,
                     timeout=_TIMEOUT,
                     check=False,

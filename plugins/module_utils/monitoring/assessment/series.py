@@ -53,9 +53,9 @@ class Series(NamedTuple):
     line: Line
 
 
-def query_bounded(monitor: Monitor, expression: str) -> list[Sample]:
+def query_bounded(monitor: Monitor, expression: str, moment: Optional[float] = None) -> list[Sample]:
     """Return the whole result. Raises AlertingError, also if it has more than MAX_SERIES series."""
-    samples = monitor.api.query(f"topk({MAX_SERIES + 1}, {expression})")
+    samples = monitor.api.query(f"topk({MAX_SERIES + 1}, {expression})", moment)
     if len(samples) > MAX_SERIES:
         raise AlertingError(f"{expression:.150} has more than {MAX_SERIES} series.")
     return samples
@@ -104,7 +104,7 @@ class Copier:
 
     def _query(self, expression: str) -> list[Sample]:
         if expression not in self._results:
-            self._results[expression] = query_bounded(self._monitor, expression)
+            self._results[expression] = query_bounded(self._monitor, expression, self._now)
         return self._results[expression]
 
 

@@ -101,6 +101,9 @@ class Simulation:
         chain = self._monitor.rulebook.add_sources(alerts, self._targets)
         step = max(1, int(horizon / _SCREENING_STEPS))
         history = min(horizon, max(rule.inputs.history for rule in chain))
+        if horizon == _HORIZONS[0]:
+            # Most failures end at this horizon, and the next one has the full history.
+            history = min(history, step)
         # A range that holds too few of these samples has had its turn at a shorter horizon.
         spacing = self._get_scrape_interval(alerts) if horizon <= _HORIZONS[1] else step
         timing = _align(step, spacing, history, step * _SCREENING_STEPS)

@@ -34,6 +34,8 @@ class Judge:
         self._stack = stack
         self._delivery = delivery
         self._ends_at = time.monotonic() + MAX_SECONDS
+        rule_sets = {frozenset(rule.expression for rule in monitor.rulebook.rules) for monitor in stack.monitors}
+        self._are_replicas = len(rule_sets) == 1
         failing = {effect.target for failure in failures for effect in failure.effects + failure.perhaps}
         self._copiers = {monitor: Copier(monitor, failing, now) for monitor in stack.monitors}
         self._promtools = {one: Promtool(promtool, now, get_external_labels(one.config)) for one in stack.monitors}
@@ -60,9 +62,12 @@ class Judge:
                 return choose_best([best, Outcome(UNKNOWN, f"the assessment has ended after {MAX_SECONDS} s")])
             for simulation in simulations:
                 simulation.advance(horizon)
-            outcomes = list(self._delivery.follow(failure, [one for run in simulations for one in run.firings]))
-            outcomes += [Outcome(UNKNOWN, doubt) for run in simulations for doubt in run.doubts]
-            best = choose_best(outcomes or [silence])
+                outcomes = list(self._delivery.follow(failure, [one for run in simulations for one in run.firings]))
+                outcomes += [Outcome(UNKNOWN, doubt) for run in simulations for doubt in run.doubts]
+                best = choose_best(outcomes or [silence])
+                # Only a server with other rules could add an alert that inhibits this page.
+                if best.verdict == PAGED and self._are_replicas:
+                    break
             if best.verdict == PAGED or (best.verdict == LATE and horizon >= _LONG_HISTORY):
                 break
         return best
@@ -91,7 +96,7 @@ def _explain_silence(failure: Failure, *, is_watched: bool) -> Outcome:
     if isinstance(failure.dead, Monitor) and not is_watched:
         fix = f"Let a second Prometheus scrape this one, and {HEARTBEAT_FIX}."
         return Outcome(NOBODY, "no other Prometheus scrapes it, and no heartbeat stops", fix)
-    fix = "Run deploy_monitoring, which adds the rule."
+    fix = "Add a rule. deploy_monitoring installs the collection's rules, unless its variables exclude them."
     interval = max((effect.target.interval for effect in failure.effects), default=0)
     if interval > 30:
         fix += f" Scrape every 10 s: at {interval:g} s, a rate over one minute has no result."
