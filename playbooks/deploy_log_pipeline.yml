@@ -1,10 +1,10 @@
 ---
 # Ship all logs from every host to two backends, and verify delivery.
 #
-#   ansible-playbook -i inventory custodes.security_dr.deploy_log_pipeline -e @log-backends.yml
+#   ansible-playbook -i inventory custodes.security_dr.deploy_log_pipeline
 #
 # At the end, playbooks/prove_log_pipeline.yml logs one line on every host, and searches for it in every backend. The
-# header of that file describes the log_pipeline_* variables. You must set log_pipeline_backends.
+# header of that file describes the log_pipeline_* variables.
 #
 # If fluent_bit_manifest is set, the playbook only writes the ConfigMap for Kubernetes. It contacts no host, and skips verification.
 #
@@ -32,15 +32,16 @@
     else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}
   strategy: ansible.builtin.linear
   become: "{{ not fluent_bit_manifest | default('') }}"
+  vars:
+    __log_pipeline_query_host: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
+    __log_pipeline_searches: "{{ lookup('custodes.security_dr._log_backends', 'searches', query_host=__log_pipeline_query_host) }}"
   pre_tasks:
-    - name: Check that log delivery can be verified
-      ansible.builtin.assert:
-        that: log_pipeline_backends | default([]) | length >= 2
-        fail_msg: >-
-          Set log_pipeline_backends to a list of at least two backends, in the format of the backends option of the log_marker_info module.
-          The playbook searches these backends to verify log delivery. Nothing was changed.
-        quiet: true
-      when: fluent_bit_state | default('present') != 'absent' and not fluent_bit_manifest | default('')
+    - name: Fail if the settings do not describe two backends to search
+      ansible.builtin.fail:
+        msg: "Cannot verify log delivery. {{ __log_pipeline_searches.problem }} Nothing was changed."
+      when:
+        - fluent_bit_state | default('present') != 'absent' and not fluent_bit_manifest | default('')
+        - __log_pipeline_searches.problem | length > 0
   roles:
     - role: custodes.security_dr.fluent_bit
 

@@ -1,9 +1,12 @@
 ---
 # Verify log delivery: log one line on every host, and search for it in every log backend.
 #
-#   ansible-playbook -i inventory custodes.security_dr.prove_log_pipeline -e @log-backends.yml
+#   ansible-playbook -i inventory custodes.security_dr.prove_log_pipeline
 #
-# log_pipeline_backends  the backends to search, in the same format as the `backends` option of log_marker_info. At least two are required.
+# The searches follow from fluent_bit_primary and fluent_bit_secondary. These variables are optional:
+#
+# log_pipeline_search  options that differ from the output's, such as a login for reading: {primary: {token: …}}.
+# log_pipeline_backends  at least two backends to search instead, in the format of the `backends` option of log_marker_info.
 # log_pipeline_hosts  the hosts to check. Default: all.
 # log_pipeline_marker_file  a file on the host that Fluent Bit reads. Default: the systemd journal.
 # log_pipeline_marker_format  plain, or cri for a file in /var/log/containers. Default: plain.
@@ -31,14 +34,14 @@
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
+  vars:
+    __log_pipeline_query_host: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
+    __log_pipeline_searches: "{{ lookup('custodes.security_dr._log_backends', 'searches', query_host=__log_pipeline_query_host) }}"
   tasks:
-    - name: Check that there are two backends to search
-      ansible.builtin.assert:
-        that: log_pipeline_backends | default([]) | length >= 2
-        fail_msg: >-
-          Set log_pipeline_backends to a list of at least two backends, in the format of the backends option of the log_marker_info module.
-          Every log line must reach every backend.
-        quiet: true
+    - name: Fail if the settings do not describe two backends to search
+      ansible.builtin.fail:
+        msg: "Cannot verify log delivery. {{ __log_pipeline_searches.problem }} Nothing was changed."
+      when: __log_pipeline_searches.problem | length > 0
 
     - name: Log a marker line
       custodes.security_dr.log_marker:
@@ -48,14 +51,14 @@
       # Writing a test line does not count as a change to the host.
       changed_when: false
 
-    # In check mode, there is no marker, and the module only checks that it can search.
+    # In check mode, there is no marker, and log_marker_info only checks that it can search.
     - name: Search for the marker line in every backend
       custodes.security_dr.log_marker_info:
         marker: "{{ __log_pipeline_marker.marker | default(omit) }}"
         since: "{{ __log_pipeline_marker.time | default(omit) }}"
-        backends: "{{ log_pipeline_backends }}"
+        backends: "{{ __log_pipeline_searches.value }}"
         wait: "{{ log_pipeline_wait | default(30) }}"
-      delegate_to: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
+      delegate_to: "{{ __log_pipeline_query_host }}"
       become: false
       register: __log_pipeline_result
 

@@ -76,6 +76,14 @@ options:
         O(config_directory), with mode 0600.
     type: dict
     default: {}
+  ca_certificates:
+    description:
+      - CA certificates in PEM, keyed by V(primary), V(secondary) or V(s3). The module writes them to
+        O(config_directory), and uses them unless the output's C(ca_file) is an absolute path that exists on the host.
+      - Has no effect with O(manifest).
+    type: dict
+    default: {}
+    version_added: 1.3.0
   format:
     description:
       - Format of the configuration.
@@ -179,6 +187,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "metrics_listen": {"type": "str"},
     "metrics_port": {"type": "int", "default": 2020},
     "secrets": {"type": "dict", "default": {}, "no_log": True},
+    "ca_certificates": {"type": "dict", "default": {}},
     "format": {"type": "str", "choices": ["yaml", "classic"], "default": "yaml", **deprecated_aliases("form")},
     "config_directory": {"type": "path", "default": "/etc/fluent-bit", **deprecated_aliases("folder")},
     "binary": {"type": "path", "default": "/opt/fluent-bit/bin/fluent-bit"},

@@ -188,6 +188,8 @@ def _search(module: SecurityDrModule) -> dict[str, Any]:
         reasons = " ".join(
             results[name]["problem"] or f"{name} responded but did not return the line." for name in missing
         )
+        if any(results[name]["problem"] for name in missing):
+            reasons += f" {backends.SEARCH_ADVICE}"
         module.fail_json(
             msg=f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons} "
             "Read the shipper's log on the host (journalctl -u fluent-bit), and see docs/guides/logs.md.",

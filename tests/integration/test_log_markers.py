@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 import sys
 import threading
 import time
@@ -15,6 +16,7 @@ from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import pytest
 import requests
@@ -79,6 +81,35 @@ def test_the_playbook_fails_for_the_backend_without_the_line(tmp_path: Path) -> 
 
 
 @pytest.mark.extra
+def test_the_proof_and_the_drill_search_the_backends_of_the_outputs(tmp_path, loki_servers):
+    primary, secondary, ca_file = loki_servers
+    outputs = {
+        f"fluent_bit_{name}": {"type": "loki", "host": url.hostname, "port": url.port, "ca_file": "ca.pem"}
+        for name, url in (("primary", urlsplit(primary.url)), ("secondary", urlsplit(secondary.url)))
+    }
+    backends = "{{ [__dr_drill_settings.logs_primary, __dr_drill_settings.logs_secondary] }}"
+    drill = [
+        # Only the variables of the role are needed.
+        {"import_role": {"name": "custodes.security_dr.dr_drill", "tasks_from": "log_line"}, "tags": "never"},
+        {"custodes.security_dr.log_marker_info": {"backends": backends}},
+    ]
+    plays = [
+        {"import_playbook": "custodes.security_dr.prove_log_pipeline"},
+        {"hosts": "localhost", "gather_facts": False, "tasks": drill},
+    ]
+    (tmp_path / "play.json").write_text(json.dumps(plays))
+    inventory = tmp_path / "hosts.json"
+    inventory.write_text(json.dumps({"all": {"hosts": {"one": {"ansible_connection": "local", **outputs}}}}))
+    variables = {"ansible_python_interpreter": sys.executable, "ansible_become": False, "dr_drill_logs_hosts": ["one"]}
+    playbook = Playbook(variables, tmp_path / "run", inventory, str(tmp_path / "play.json"))
+    shutil.copy(ca_file, playbook.cwd / "ca.pem")
+    expected = [count_queries(loki, ca_file) + 2 for loki in (primary, secondary)]
+    result = playbook.run("--check", log_pipeline_marker_file=str(tmp_path / "app.log"))
+    assert result.rc == 0, result.output
+    assert [count_queries(loki, ca_file) for loki in (primary, secondary)] == expected
+
+
+@pytest.mark.extra
 @pytest.mark.parametrize(("binary", "problem"), [("/none", "set fluent_bit_binary"), ("/bin/true", "Cannot search")])
 def test_check_mode_fails_like_the_real_run(tmp_path, binary, problem):
     port = free_port()
@@ -119,7 +150,7 @@ def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) 
     assert "changed=0" in removed.output
     refused = playbook.run("--check", "-e", "fluent_bit_outage_hours=0.5")
     assert refused.rc != 0
-    assert "Set log_pipeline_backends to a list of at least two backends" in refused.flat_output
+    assert "Set fluent_bit_primary" in refused.flat_output
     backends = [{"name": name, "type": "loki", "url": "http://127.0.0.1:1"} for name in ("one", "two")]
     outputs = {
         f"fluent_bit_{name}": {"type": "http", "host": host, "port": 1, "tls": False}

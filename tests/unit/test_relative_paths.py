@@ -39,7 +39,7 @@ REVIEWED = {
     "The path is on a host.": ("alertmanager_routes_ca_cert", "dr_drill_host_detection_directory"),
     "It names a file inside an archive.": ("vault_server_product", "vault_server_kms_plugin"),
     "It has no path.": ("configuration_age_recipients", "vault_recovery_age_identity", "vault_protect_previous_auth"),
-    "Known gap: its ca_cert must be absolute.": ("fluent_bit_indices", "log_pipeline_backends"),
+    "It names a host.": ("log_pipeline_query_host",),
 }
 """Variables that need no filter, by the reason."""
 

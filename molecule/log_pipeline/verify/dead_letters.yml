@@ -49,7 +49,7 @@
       custodes.security_dr.log_marker_info:
         marker: "{{ __marker.marker }}"
         since: "{{ __marker.time }}"
-        backends: "{{ log_pipeline_backends[1:] }}"
+        backends: "{{ lab_backends[1:] }}"
         wait: 30
       delegate_to: localhost
       become: false

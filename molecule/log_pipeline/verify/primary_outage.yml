@@ -21,7 +21,7 @@
       custodes.security_dr.log_marker_info:
         marker: "{{ __marker.marker }}"
         since: "{{ __marker.time }}"
-        backends: "{{ log_pipeline_backends[1:] }}"
+        backends: "{{ lab_backends[1:] }}"
         wait: 5
       delegate_to: localhost
       become: false
@@ -30,7 +30,7 @@
     - name: Check that the primary does not have the line
       custodes.security_dr.log_marker_info:
         marker: "{{ __marker.marker }}"
-        backends: "{{ log_pipeline_backends[:1] }}"
+        backends: "{{ lab_backends[:1] }}"
         wait: 0
         required: false
       delegate_to: localhost
@@ -61,7 +61,7 @@
       custodes.security_dr.log_marker_info:
         marker: "{{ __marker.marker }}"
         since: "{{ __marker.time }}"
-        backends: "{{ log_pipeline_backends[:1] }}"
+        backends: "{{ lab_backends[:1] }}"
         wait: 300
       delegate_to: localhost
       become: false

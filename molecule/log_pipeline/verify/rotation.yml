@@ -47,7 +47,7 @@
       custodes.security_dr.log_marker_info:
         marker: "{{ __marker.marker }}"
         since: "{{ __marker.time }}"
-        backends: "{{ log_pipeline_backends }}"
+        backends: "{{ lab_backends }}"
         wait: 30
       delegate_to: localhost
       become: false

@@ -25,7 +25,7 @@
     - name: Preview the deployment
       custodes.security_dr.fluent_bit_config:
         inputs: "{{ fluent_bit_inputs }}"
-        primary: "{{ fluent_bit_primary }}"
+        primary: "{{ fluent_bit_primary | combine({'ca_file': lab_ca_on_host}) }}"
         secondary: "{{ fluent_bit_secondary }}"
         secrets: "{{ fluent_bit_secrets }}"
         queue_max_bytes: "{{ fluent_bit_queue_max_bytes }}"

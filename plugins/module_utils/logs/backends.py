@@ -42,6 +42,7 @@ MAX_RETRY_AFTER = 60.0
 """Longest Retry-After to honor, in seconds."""
 MAX_CLOCK_SKEW = 60.0
 """Maximum clock difference between the logging host and this machine, in seconds."""
+SEARCH_ADVICE = "To search with another login, address or CA file, see log_pipeline_search in docs/guides/logs.md."
 
 _HEADER = re.compile(r"[!-~]+(?: [!-~]+)*")
 _LINE = re.compile(r"[^\r\n]+")
@@ -159,7 +160,7 @@ def check_searches(backends: Sequence[Backend]) -> None:
     results = wait(backends, marker, time.time(), 0, _search_before_first_line)
     problems = [result.problem for result in results.values() if result.problem]
     if problems:
-        raise LogsError(f"Cannot search the log backends: {' '.join(problems)} Nothing was changed.")
+        raise LogsError(f"Cannot search the log backends: {' '.join(problems)} {SEARCH_ADVICE} Nothing was changed.")
 
 
 def _search_before_first_line(backend: Backend, marker: str, since: float) -> bool:

@@ -17,7 +17,7 @@ from ..base.errors import LogsError
 from ..net import http_api, transport
 from ..net.tls import create_tls_context
 from .listeners import PORTS
-from .outputs import PRIMARY, SECONDARY
+from .outputs import PRIMARY, SECONDARY, format_origin
 
 _TIMEOUT = 5
 _MAX_RESPONSE = 65536
@@ -56,16 +56,22 @@ def _list_ports(processes: Sequence[str]) -> Iterator[int]:
                     yield int(address.rpartition(":")[2], 16)
 
 
-def warn_of_unreachable(sections: Mapping[str, Any], environment: Mapping[str, str]) -> Iterator[str]:
+def warn_of_unreachable(
+    sections: Mapping[str, Any], environment: Mapping[str, str], ca_copies: Mapping[str, str]
+) -> Iterator[str]:
     """Yield a warning for each backend that gives this host no HTTP response. No line or credential is sent."""
     if "HTTP_PROXY" in map(str.upper, environment):
         return
     for output in sections["outputs"]:
         if output["alias"] not in (PRIMARY, SECONDARY):
             continue
-        context = create_tls_context(output.get("tls.ca_file")) if output["tls"] == "on" else None
-        host = f"[{output['host']}]" if ":" in str(output["host"]) else output["host"]
-        url = f"{'https' if context else 'http'}://{host}:{output['port']}/"
+        ca_file = output.get("tls.ca_file")
+        context = None
+        if ca_file in ca_copies:
+            context = create_tls_context(pem=ca_copies[ca_file])
+        elif output["tls"] == "on":
+            context = create_tls_context(ca_file)
+        url = f"{format_origin(output)}/"
         try:
             http_api.request("GET", url, _TIMEOUT, _MAX_RESPONSE, context=context)
         except transport.HttpError as error:

@@ -30,6 +30,8 @@ from .queues import CONNECTIONS, get_retry_limit
 
 PRIMARY, SECONDARY, LOCAL = "primary", "secondary", "local"
 """The outputs' aliases, which appear as labels on their metrics."""
+LOKI_JOB = "fluent-bit"
+LOKI_PUSH_PATH = "/loki/api/v1/push"
 
 PRESETS: dict[str, dict[str, Any]] = {
     "grafana_cloud": {"type": "loki", "port": 443, "compress": True},
@@ -134,7 +136,7 @@ def build_output(alias: str, spec: Mapping[str, Any], labels: Mapping[str, str] 
         if not spec.get(name):
             raise LogsError(f"The {alias} output does not set {name}, which is required.")
     if kind == "loki":
-        spec["labels"] = {"job": "fluent-bit", "host": "${HOSTNAME}", **(labels or {}), **(spec.get("labels") or {})}
+        spec["labels"] = {"job": LOKI_JOB, "host": "${HOSTNAME}", **(labels or {}), **(spec.get("labels") or {})}
     try:
         section = {"name": kind, "match": "*", "host": spec["host"], "port": int(spec["port"])}
         gzip = {"compress": "gzip"} if spec.get("compress") else {}
@@ -142,6 +144,13 @@ def build_output(alias: str, spec: Mapping[str, Any], labels: Mapping[str, str] 
     except LogsError as error:
         error.args = (f"The {alias} output {error}",)
         raise
+
+
+def format_origin(section: Section) -> str:
+    """Return the URL of a backend's section, without a path."""
+    scheme = "https" if section["tls"] == "on" else "http"
+    host = f"[{section['host']}]" if ":" in str(section["host"]) else section["host"]
+    return f"{scheme}://{host}:{section['port']}"
 
 
 def check_type(alias: str, kind: Any) -> None:
@@ -185,7 +194,7 @@ def _build_loki(spec: Mapping[str, Any]) -> Section:
     labels = ", ".join(f"{name}={value}" for name, value in spec["labels"].items())
     hour = {"labels": f"{labels}, hour=$loki_hour", "remove_keys": "loki_hour"} if spec.get("hour_label", True) else {}
     tenant = {"tenant_id": spec["tenant"]} if spec.get("tenant") else {}
-    uri = spec.get("uri") or "/loki/api/v1/push"
+    uri = spec.get("uri") or LOKI_PUSH_PATH
     section = {"uri": uri, "labels": labels, **hour, "line_format": "json", **_WHOLE_RESPONSE}
     return {**section, **tenant, **_build_auth(spec, "bearer_token")}
 

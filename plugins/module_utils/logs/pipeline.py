@@ -13,6 +13,7 @@ from ..base.owned_files import Change
 from ..base.redaction import find_inline_secrets, looks_like_token
 from ..base.secret_values import clean_secret
 from . import (
+    ca_files,
     defaults,
     dry_run,
     fluent_bit,
@@ -88,7 +89,7 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
     if check_mode and runs_on_this_host:
         sections = fluent_bit.build_sections(options)
         dry_run.check_ports(sections, service.list_processes())
-        warnings += dry_run.warn_of_unreachable(sections, secrets)
+        warnings += dry_run.warn_of_unreachable(sections, secrets, options["ca_copies"])
     restart = has_unit and (bool(changes) or runs_other_config or installation.needs_restart())
     if not check_mode and (changes or restart):
         installation.install(changes, reload_unit=runs_other_config)
@@ -122,6 +123,8 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
     """Return the options for fluent_bit.build_sections(), and the warnings about them. Raises LogsError."""
     is_on_host = not params["manifest"]
     host_root = root if is_on_host else None
+    if is_on_host:
+        params = ca_files.use_copies(params, root)
     options, type_warnings = _build_options(_fill_in(params, defaults.choose(params, root)))
     preflight.validate_options(options, secrets if is_on_host else None, host_root)
     options, duplicate_warnings = rotation.exclude_rotated(options, host_root)
@@ -175,6 +178,7 @@ def _build_options(params: Mapping[str, Any]) -> option_types.Converted:
         "local_file": local_file.options,
         "s3": s3_copy.options,
         "dead_letter_max_bytes": params.get("dead_letter_max_bytes"),
+        "ca_copies": params.get("ca_copies", {}),
         "redact": params.get("redact"),
         "snippet": params.get("snippet"),
         **{n: params[n] for n in _PASSTHROUGH_OPTIONS},
@@ -230,17 +234,17 @@ def _plan_files(
         absent = params["state"] == "absent"
         return [File(params["manifest"], None if absent else kubernetes.render_config_map(options, params["format"]))]
     directory = params["config_directory"]
-    # Write the environment file first, because Fluent Bit needs its secrets to authenticate.
-    desired_files = (
-        [File(f"{directory}/custodes.env", environment_file(secrets), 0o600, secret=True), *config] if config else []
-    )
+    # Write the configuration after the CA files and the secrets, because Fluent Bit needs them to connect.
+    desired_files = [File(path, pem) for path, pem in options.get("ca_copies", {}).items()]
+    if config:
+        desired_files += [File(f"{directory}/custodes.env", environment_file(secrets), 0o600, secret=True), *config]
     if config and (script := rotation.render_script(options)):
         desired_files.append(File(f"{directory}/{rotation.SCRIPT}", script))
     if config and params["unit"] is not None:
         desired_files.append(File(f"{UNITS_DIRECTORY}/{UNIT}", params["unit"]))
     kept_paths = {file.path for file in desired_files}
     managed_paths = [f"{directory}/{name}" for name in ("custodes.yaml", "custodes.conf", PARSERS_FILE)]
-    managed_paths.append(f"{directory}/{rotation.SCRIPT}")
+    managed_paths += [f"{directory}/{name}" for name in (rotation.SCRIPT, *ca_files.COPY_NAMES.values())]
     if not config:
         managed_paths += [
             f"{directory}/custodes.env",

@@ -61,8 +61,9 @@ def problems(
     errors += [*variables.find_problems(sections, environment), *_check_s3(options.get("s3") or {}, resolve)]
     errors += [*listeners.find_problems(sections, root), *snippet.find_problems(sections)]
     if root is not None:
-        errors += [message for alias, output in outputs.items() for message in _check_ca_file(alias, output, root)]
-        errors += _check_ca_file("s3", options.get("s3") or {}, root)
+        for alias, output in {**outputs, "s3": options.get("s3") or {}}.items():
+            if output.get("ca_file") not in options.get("ca_copies", {}):
+                errors += _check_ca_file(alias, output, root)
         errors += disk.problems(sections, root)
     return errors
 
@@ -198,5 +199,6 @@ def _check_ca_file(alias: str, output: Mapping[str, Any], root: str) -> Iterator
         reason = "it has no valid PEM certificates" if isinstance(error, ssl.SSLError) else error.strerror
         yield (
             f"The {alias} output's ca_file is {file}: {reason}. Fluent Bit would fail to connect, and "
-            "fluent-bit --dry-run does not detect this problem."
+            "fluent-bit --dry-run does not detect this problem. Name a readable file with certificates, on the "
+            "controller or on this host."
         )

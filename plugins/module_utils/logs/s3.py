@@ -29,7 +29,7 @@ OPTIONS = {
     "storage_class": _NAME,
     "prefix": (r"[\w=.-]+(/[\w=.-]+)*", "a path such as logs/hosts"),
     "endpoint": (r"https?://[\w.-]+(:[1-9]\d{0,3}|:[1-5]\d{4})?", "a URL without a path or a password"),
-    "ca_file": (r"/.+", "an absolute path"),
+    "ca_file": (r"/.+", "a file with certificates on the controller, or an absolute path"),
     "upload_seconds": (r"[1-9]\d*", "a whole number of seconds, or a duration such as 5m"),
 }
 """The pattern of each option, and its description for error messages."""

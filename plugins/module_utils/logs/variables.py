@@ -16,7 +16,7 @@ from typing import Any, Optional
 BUILTIN_VARIABLES = ("HOSTNAME",)
 """Variables that Fluent Bit sets itself."""
 
-_VARIABLE = re.compile(r"\$\{([^}]*)\}")
+VARIABLE = re.compile(r"\$\{([^}]*)\}")
 _SEPARATORS = {
     "inputs": {"path": ",", "exclude_path": ","},
     "outputs": {"labels": ",", "http_user": ":", "uri": " #", "logs_uri": " #", "index": '"\\'},
@@ -29,14 +29,14 @@ def find_problems(sections: Mapping[str, Any], environment: Optional[Mapping[str
     problems: list[str] = []
     for kind, alias, option, text in _list_values(sections):
         # Fluent Bit takes the first closing brace for the end of the next variable.
-        texts_before_variables = _VARIABLE.split(text)[:-1:2]
+        texts_before_variables = VARIABLE.split(text)[:-1:2]
         if any("}" in before for before in texts_before_variables):
             problems.append(
                 f"The {alias} section's {option} has a closing brace before a variable, so Fluent Bit would not "
                 "replace the variable. Remove the brace or the variable."
             )
         separators = _SEPARATORS.get(kind, {}).get(option, "")
-        for name in _VARIABLE.findall(text):
+        for name in VARIABLE.findall(text):
             if environment is not None and name not in BUILTIN_VARIABLES:
                 problems += _check_secret(name, environment.get(name, ""), alias, separators)
     return list(dict.fromkeys(problems))
@@ -45,7 +45,7 @@ def find_problems(sections: Mapping[str, Any], environment: Optional[Mapping[str
 def warn_of_unknown(sections: Mapping[str, Any], provided: Collection[str]) -> Iterator[str]:
     """Yield a warning for each other variable in a manifest. It is no error, because the pods may set the variable."""
     for _kind, alias, option, text in _list_values(sections):
-        for name in _VARIABLE.findall(text):
+        for name in VARIABLE.findall(text):
             if name not in provided and name not in BUILTIN_VARIABLES:
                 yield (
                     f"The {alias} section's {option} contains ${{{name}}}. Fluent Bit replaces that part with a "
@@ -72,7 +72,7 @@ def _check_secret(name: str, value: str, alias: str, separators: str) -> Iterato
         )
     elif not value.isprintable() or value != value.strip():
         yield f"The secret {name} has a line break, or leading or trailing whitespace. Remove that character."
-    elif _VARIABLE.search(value):
+    elif VARIABLE.search(value):
         yield (
             f"The secret {name} contains ${{...}}. Fluent Bit would replace that part as a variable, and has no way "
             "to escape it. Choose a secret without ${."

@@ -191,7 +191,9 @@ argument_specs:
         type: path
         default: ""
       dr_drill_logs_primary:
-        description: Primary log backend, like an entry of C(backends) in M(custodes.security_dr.log_marker_info).
+        description:
+          - Primary log backend, like an entry of C(backends) in M(custodes.security_dr.log_marker_info).
+          - If empty, the drill searches as the playbook C(prove_log_pipeline) does, provided that all O(dr_drill_logs_hosts) share that backend.
         type: dict
         default: {}
       dr_drill_logs_secondary:

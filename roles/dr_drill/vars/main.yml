@@ -44,8 +44,10 @@ __dr_drill_settings: >-
     'vault_recovery_snapshot': vault_recovery_snapshot | default('latest' if vault_store | default(none) else ''),
     'logs_fault': dr_drill_logs_fault,
     'logs_hosts': dr_drill_logs_hosts,
-    'logs_primary': dr_drill_logs_primary | custodes.security_dr._operator_path,
-    'logs_secondary': dr_drill_logs_secondary | custodes.security_dr._operator_path,
+    'logs_primary': dr_drill_logs_primary | custodes.security_dr._operator_path
+    or lookup('custodes.security_dr._log_backends', 'primary', hosts=dr_drill_logs_hosts).value,
+    'logs_secondary': dr_drill_logs_secondary | custodes.security_dr._operator_path
+    or lookup('custodes.security_dr._log_backends', 'secondary', hosts=dr_drill_logs_hosts).value,
     'logs_objective': dr_drill_logs_objective | custodes.security_dr.duration('dr_drill_logs_objective', whole=true),
     'logs_outage': dr_drill_logs_outage | custodes.security_dr.duration('dr_drill_logs_outage', whole=true),
     'logs_backlog_wait': dr_drill_logs_backlog_wait | custodes.security_dr.duration('dr_drill_logs_backlog_wait', whole=true),

@@ -11,7 +11,7 @@ fluent_bit_primary: {}
 fluent_bit_secondary: {}
 # Tokens and passwords, keyed by the name in token_env. Encrypt them with ansible-vault.
 fluent_bit_secrets: {}
-# Indices to set up in Elasticsearch or OpenSearch: [{url: …, index: logs, data_stream: true, retention: 30d, user: …, password: …}]
+# Indices to set up in Elasticsearch or OpenSearch: [{output: secondary, data_stream: true, retention: 30d, user: …, password: …}]
 fluent_bit_indices: []
 
 # Rules that remove secrets from every line before it is queued: [all, {name: card, pattern: '\b[3-6]\d{15}\b'}].

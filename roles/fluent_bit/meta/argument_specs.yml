@@ -4,6 +4,7 @@ argument_specs:
     short_description: Ship every log line to two backends
     description:
       - Configures Fluent Bit on hosts with systemd, or writes its configuration as a ConfigMap for Kubernetes.
+      - Copies the C(ca_file) of an output from the controller, unless it is an absolute path that exists on the host.
       - Rejects settings that would silently drop log lines. In that case, the running configuration stays unchanged.
       - M(custodes.security_dr.fluent_bit_config) lists the keys of the dictionary options, and C(docs/guides/logs.md) has examples. Unknown keys are rejected.
     options:
@@ -57,7 +58,8 @@ argument_specs:
       fluent_bit_indices:
         description: >-
           Indices to set up in Elasticsearch or OpenSearch, from the controller and before Fluent Bit is configured. Each item has the options of
-          M(custodes.security_dr.log_index).
+          M(custodes.security_dr.log_index). With C(output) set to V(primary) or V(secondary),
+          the URL, index, CA file and login default to those of that output.
         type: list
         elements: dict
         default: []

@@ -20,6 +20,7 @@
     primary: "{{ fluent_bit_primary }}"
     secondary: "{{ fluent_bit_secondary }}"
     secrets: "{{ fluent_bit_secrets }}"
+    ca_certificates: "{{ lookup('custodes.security_dr._log_backends', 'certificates').value }}"
     redact: "{{ fluent_bit_redact }}"
     snippet: "{{ fluent_bit_snippet }}"
     s3: "{{ fluent_bit_s3 }}"

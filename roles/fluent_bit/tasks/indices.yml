@@ -1,15 +1,13 @@
 ---
-# The message names no option, because YAML reads {password:SECRET} as a name.
-- name: Fail if an index has an unknown option or no URL
+- name: Fail if the options of an index are invalid
   ansible.builtin.fail:
-    msg: >-
-      Cannot set up the indices: an item of fluent_bit_indices has no url, or an unknown option. Nothing was changed.
-      Valid options: {{ __fluent_bit_index_options | join(', ') }}.
-  vars:
-    __fluent_bit_index_options: [url, index, data_stream, retention, fields, priority, user, password, token, ca_cert, timeout]
-  when: >-
-    __fluent_bit_indices | selectattr('url', 'undefined') | list | length > 0
-    or __fluent_bit_indices | map('list') | flatten | difference(__fluent_bit_index_options) | length > 0
+    msg: "Cannot set up the indices. {{ __fluent_bit_derived_indices.problem }} No index was changed for this host."
+  when: __fluent_bit_derived_indices.problem | length > 0
+
+- name: Collect the indices of each host
+  ansible.builtin.set_fact:
+    __fluent_bit_host_indices: "{{ __fluent_bit_derived_indices.value }}"
+  no_log: true
 
 # Loop over numbers, because Ansible would print an item with its password.
 - name: Set up and verify the index templates and indices

@@ -27,6 +27,7 @@ __fluent_bit_local_file: >-
   } }}
 # Relative to the directory where you run ansible-playbook.
 __fluent_bit_manifest: "{{ fluent_bit_manifest | custodes.security_dr.controller_path }}"
+__fluent_bit_derived_indices: "{{ lookup('custodes.security_dr._log_backends', 'indices') }}"
 # A task with run_once only has the variables of the first host, but groups may use different indices.
 __fluent_bit_indices: >-
-  {{ (ansible_play_batch | map('extract', hostvars) | map(attribute='fluent_bit_indices', default=[]) | flatten + fluent_bit_indices) | unique }}
+  {{ ansible_play_batch | map('extract', hostvars) | map(attribute='__fluent_bit_host_indices', default=[]) | flatten | unique }}

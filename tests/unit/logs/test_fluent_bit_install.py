@@ -16,7 +16,8 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import install as base_install
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import install, pipeline
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import ca_files, install, pipeline
+from lab.pki import Authority
 from unit.notify.webserver import serving
 
 SECRET = "s3cret-of-the-test"
@@ -105,6 +106,37 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
     monkeypatch.setattr(install, "STARTUP_TIMEOUT", 0.05)
     monkeypatch.setattr(install, "POLL_SECONDS", 0.01)
     return fake_host
+
+
+@pytest.mark.parametrize(("name", "is_copied"), [("ca.pem", True), ("/controller/ca.pem", True), ("/ca.pem", False)])
+def test_a_ca_file_comes_from_the_controller_unless_the_host_has_its_absolute_path(host, name, is_copied):
+    authority = Authority(host.root / "pki")
+    certificate = authority.ca_file.read_text()
+    _cert_file, key_file = authority.issue("loki", ["loki"])
+    with_key = host.root / "ca.pem"
+    with_key.write_text(certificate + key_file.read_text())
+    outputs = {
+        "primary": {**host.options["primary"], "ca_file": name},
+        "s3": {"bucket": "logs", "region": "eu", "ca_file": name},
+    }
+    options = {**outputs, "ca_certificates": ca_files.read_certificates(outputs, lambda _path: str(with_key))}
+    assert host.configure(check_mode=True, **options)["changed_files"] == host.configure(**options)["changed_files"]
+    sections = yaml.safe_load(host.files()["/etc/fluent-bit/custodes.yaml"])["pipeline"]["outputs"]
+    used = [section["tls.ca_file"] for section in sections if section["alias"] in outputs]
+    assert [host.files().get(path, path) for path in used] == [certificate if is_copied else name] * 2
+    assert not host.configure(**options)["changed"]
+
+    options["ca_certificates"]["primary"] = Authority(host.root / "next").ca_file.read_text()
+    assert host.configure(**options)["restarted"] == is_copied
+    host.configure()
+    assert certificate not in host.files().values()
+
+
+@pytest.mark.parametrize("pem", ["", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"])
+def test_a_damaged_ca_file_of_the_controller_changes_nothing(host, pem):
+    with pytest.raises(LogsError, match=r"ca\.pem on the controller"):
+        host.configure(primary={**host.options["primary"], "ca_file": "ca.pem"}, ca_certificates={"primary": pem})
+    assert host.files() == {}
 
 
 def test_check_install_and_remove(host: Host) -> None:

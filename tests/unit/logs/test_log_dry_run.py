@@ -31,7 +31,7 @@ def test_an_unreachable_output_is_named():
     with serving(answer(401)) as server:
         ports = {"primary": server.port, "secondary": CLOSED.rpartition(":")[2]}
         outputs = [{"alias": alias, "host": "127.0.0.1", "port": port, "tls": "off"} for alias, port in ports.items()]
-        (warning,) = dry_run.warn_of_unreachable({"outputs": outputs}, {})
+        (warning,) = dry_run.warn_of_unreachable({"outputs": outputs}, {}, {})
     assert "secondary" in warning
 
 

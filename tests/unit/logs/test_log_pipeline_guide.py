@@ -23,8 +23,7 @@ from tools.checkout import role_defaults
 
 ROOT = Path(__file__).resolve().parents[3]
 GUIDE = (ROOT / "docs/guides/logs.md").read_text()
-BLOCKS: list[dict[str, Any]] = [yaml.safe_load(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)]
-EXAMPLES = [block for block in BLOCKS if "log_pipeline_backends" not in block]
+EXAMPLES: list[dict[str, Any]] = [yaml.safe_load(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)]
 DOCUMENTED = set(re.findall(r"[CV]\((\w+)\)", (ROOT / "plugins/doc_fragments/log_pipeline.py").read_text()))
 SPECS = yaml.safe_load((ROOT / "roles/fluent_bit/meta/argument_specs.yml").read_text())["argument_specs"]["main"]
 DEFAULTS = role_defaults("fluent_bit")
@@ -32,7 +31,7 @@ DEFAULTS = role_defaults("fluent_bit")
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=",".join)
 def test_an_example_is_valid(example: dict[str, Any]) -> None:
-    assert set(example) <= set(SPECS["options"])
+    assert set(example) <= {*SPECS["options"], "log_pipeline_search"}
     variables = {
         name.removeprefix("fluent_bit_"): value for name, value in {**DEFAULTS, **EXAMPLES[0], **example}.items()
     }
