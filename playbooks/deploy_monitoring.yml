@@ -1,6 +1,6 @@
 ---
 # Install the alert rules for the security infrastructure, and route the alerts to on-call.
-# Also install a dead man's switch on a separate host.
+# Also install a dead man's switch on a separate host, and assess who would be paged. An existing stack needs no variables.
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_monitoring
 #
@@ -54,6 +54,10 @@
     __monitoring_rules_planned_components: "{{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', __monitoring_canaries) else [] }}"
   roles:
     - role: custodes.security_dr.monitoring_rules
+  post_tasks:
+    - name: Keep the path of promtool for the assessment
+      ansible.builtin.set_fact:
+        __monitoring_promtool: "{{ monitoring_rules_promtool }}"
 
 - name: Install the watchdog on a separate host
   hosts: "{{ monitoring_watchdog_hosts | default(hostvars['localhost'].monitoring_watchdog_hosts) | default('watchdog') }}"
@@ -77,7 +81,7 @@
         tasks_from: kubernetes
       when: hostvars['localhost'].monitoring_rules_kubernetes_manifest | default('') | length > 0
 
-# This play is the last one. It fails if Vault is unavailable, which must not prevent the installation of the alerts.
+# This play fails if Vault is unavailable, which must not prevent the installation of the alerts.
 - name: Install the Vault canary
   hosts: "{{ monitoring_canary_hosts | default(hostvars['localhost'].monitoring_canary_hosts) | default('vault_canary') }}"
   strategy: ansible.builtin.linear
@@ -85,3 +89,15 @@
   gather_facts: false
   roles:
     - role: custodes.security_dr.vault_canary
+
+- name: Assess the monitoring
+  hosts: "{{ monitoring_hosts | default(hostvars['localhost'].monitoring_hosts) | default('prometheus') }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    # In check mode, the assessment describes the servers before the changes.
+    - name: Assess the monitoring
+      ansible.builtin.import_tasks: tasks/assess_monitoring.yml
+      vars:
+        __assess_monitoring_optional: true
+        monitoring_rules_promtool: "{{ __monitoring_promtool | default('promtool') }}"

@@ -207,6 +207,7 @@ def test_one_run_pages_for_a_dead_log_backend_and_for_nothing_else(tmp_path):
         assert file.read_text() == text.replace("- own.yml", f'- "{entry}"\n- own.yml')
         assert file.with_name(f"{file.name}.before-custodes").read_text() == text
         assert json.loads(stack.alertmanager.config_file.read_text()) == stack.routing
+        assert "LogPipelineDown" in (playbook.cwd / "monitoring-assessment.json").read_text(), result.output
 
         stack.backend_died = time.time()
         result = playbook.run("--check")

@@ -21,3 +21,6 @@
 
 - name: Test the removal
   ansible.builtin.import_playbook: uninstall.yml
+
+- name: Test the deployment on an existing Prometheus
+  ansible.builtin.import_playbook: existing.yml

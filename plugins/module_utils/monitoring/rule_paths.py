@@ -122,7 +122,7 @@ def add_entries(text: str, entries: Sequence[str], config_file: str) -> str:
         added = [entry for entry in entries if entry not in known]
         if not added:
             return text
-        root = yaml.compose(text, yaml.SafeLoader)
+        root: Any = yaml.compose(text, yaml.SafeLoader)
         if owner := _OWNER.search(text[: root.start_mark.index]):
             reason = f'its header says "{owner[1]}", so another tool would undo the change'
             raise AlertingError(describe_manual_step(config_file, added, reason))
