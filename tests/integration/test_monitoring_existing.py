@@ -74,7 +74,8 @@ def start_stack(directory):
             ],
             "secrets": [
                 serve(
-                    "vault_core_unsealed 1\nvault_core_active 1\nvault_autopilot_healthy 1\nvault_autopilot_failure_tolerance 0\n"
+                    "vault_core_unsealed 1\nvault_core_active 1\n"
+                    "vault_autopilot_healthy 1\nvault_autopilot_failure_tolerance 0\n"
                 )
             ],
             "Linux hosts": [serve(NODE)],

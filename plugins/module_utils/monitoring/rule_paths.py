@@ -105,8 +105,8 @@ def _is_covered(path: Path, patterns: Sequence[str]) -> bool:
 def describe_manual_step(config_file: str, entries: Sequence[str], reason: str) -> str:
     """Return the message for a configuration that the role does not edit."""
     return (
-        f"Cannot add the rules to {config_file}: {reason}. Add {', '.join(map(json.dumps, entries))} to rule_files in the "
-        "source of that file, reload Prometheus, and run the playbook again."
+        f"Cannot add the rules to {config_file}: {reason}. Add {', '.join(map(json.dumps, entries))} to rule_files "
+        "in the source of that file, reload Prometheus, and run the playbook again."
     )
 
 

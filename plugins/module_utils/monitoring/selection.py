@@ -86,7 +86,7 @@ PREMISES = (
         "LogPipelineOutputMissing",
         "fluent_bit",
         "fluent-bit",
-        'count by (job, instance) '
+        "count by (job, instance) "
         '(fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary"}) == 1',
         "a Fluent Bit has only one of the outputs primary and secondary",
     ),
