@@ -65,6 +65,7 @@ OTHER_RULES = {
     "Standing": [{"alert": "Standing", "expr": "grafana_build_info"}],
     "Recording": [{"record": "boards:up", "expr": 'min(up{job="boards"})'}],
     "Recorded": [{"alert": "Recorded", "expr": "boards:up == 0"}],
+    "Cardinality": [{"alert": "Cardinality", "expr": 'count({__name__=~".+"}) > 1e6'}],
     "Broken": [{"alert": "Broken", "expr": "(up * on () up) == 0"}],
 }
 ODD = 'a "b"}, \\ \N{SNOWMAN} {{ 1 + 1 }}'
@@ -165,6 +166,7 @@ def test_too_many_series_are_unknown(servers, monkeypatch):
     monkeypatch.setattr(series, "MAX_SERIES", 15)
     assert predict(read(servers, "WholeFleet"), "shipper_stops").verdict == "unknown"
     assert predict(read(servers, "AnyDown"), "shipper_stops").verdict == "paged"
+    assert predict(read(servers, "Cardinality"), "shipper_stops").verdict == "nobody"
 
 
 def inhibit(source, *equal):

@@ -110,6 +110,8 @@ def _iter_notes(stack: Stack) -> Iterator[str]:
         for rule in rules:
             if rule.error:
                 yield f"The rule {rule.name} fails on {monitor.url}, so it cannot fire: {rule.error:.200}"
+            elif rule.reads_everything:
+                yield f"The rule {rule.name} is not played, because it reads every series."
         for job, target in {target.job: target for target in targets if target.error}.items():
             count = sum(bool(other.error) for other in targets if other.job == job)
             yield f"{monitor.url} cannot scrape {count} of the targets of the job {job}: {target.error:.200}"

@@ -35,6 +35,15 @@ class LoadedRule:
         """Return the labels that all series of this rule have."""
         return {"__name__": "ALERTS", "alertname": self.name} if self.is_alert else {"__name__": self.name}
 
+    @property
+    def reads_everything(self) -> bool:
+        """Return whether the rule reads all series, such as to count them. No bounded query copies those."""
+        for selector in self.inputs.selectors:
+            names = {matcher.name for matcher in selector}
+            if _may_select(selector, dict.fromkeys(names, "any_other_value")):
+                return True
+        return False
+
     def may_read(self, series: Labels) -> bool:
         """Return whether the rule may read a series of which only these labels are known."""
         return any(_may_select(selector, series) for selector in self.inputs.selectors)
@@ -58,6 +67,8 @@ class Rulebook:
         ]
         self._by_metric: dict[str, list[LoadedRule]] = {}
         for rule in self.rules:
+            if rule.error or rule.reads_everything:
+                continue
             for metric in {_get_metric(selector) for selector in rule.inputs.selectors}:
                 self._by_metric.setdefault(metric, []).append(rule)
         self._sources: dict[LoadedRule, list[LoadedRule]] = {rule: [] for rule in self.rules}
@@ -71,7 +82,7 @@ class Rulebook:
 
     def _list_readers(self, series: Labels) -> list[LoadedRule]:
         candidates = self._by_metric.get(series["__name__"], []) + self._by_metric.get("", [])
-        return [rule for rule in candidates if not rule.error and rule.may_read(series)]
+        return [rule for rule in candidates if rule.may_read(series)]
 
     def find_affected(self, changed: Iterable[Labels]) -> set[LoadedRule]:
         """Return the working rules that may read one of these series, also through other rules."""
@@ -89,7 +100,7 @@ class Rulebook:
         seen: set[LoadedRule] = set()
 
         def visit(rule: LoadedRule) -> None:
-            if rule in seen or rule.error:
+            if rule in seen or rule.error or rule.reads_everything:
                 return
             seen.add(rule)
             for source in self._sources[rule]:
