@@ -38,7 +38,7 @@ RULES = {
     # name: row, expression, for, verdict, and the range of the bound
     "Plain": ("grafana_down", DOWN, "1m", "paged", (90, 100)),
     "Patient": ("grafana_down", DOWN, "3h", "late", (10830, 10840)),
-    "Average": ("grafana_down", 'avg_over_time(up{job="boards"}[30m]) < 0.5', "0s", "late", (900, 1100)),
+    "Average": ("grafana_down", 'avg_over_time(up{job="boards"}[30m]) < 0.5', "0s", "late", (930, 1100)),
     "ValueOfDeadTarget": ("grafana_down", "grafana_build_info == 0", "0s", "nobody", None),
     "Yesterday": ("grafana_down", "grafana_build_info offset 1h unless grafana_build_info", "0s", "paged", (30, 40)),
     "Brief": ("grafana_down", 'changes(up{job="boards"}[10s]) > 0', "0s", "unknown", None),
@@ -243,6 +243,18 @@ def test_an_alertmanager_that_gets_no_alerts_is_not_trusted(servers):
     assert predict(stack).verdict == "paged"
     stack.notifiers[0].alerts = []
     assert predict(stack).verdict == "unknown"
+
+
+def test_only_a_given_address_gets_the_password(servers, monkeypatch):
+    send, logins = client.http_api.request, {}
+
+    def record(method, url, *arguments, **options):
+        logins[url.partition("/api/")[0]] = "Authorization" in arguments[-1]
+        return send(method, url, *arguments, **options)
+
+    monkeypatch.setattr(client.http_api, "request", record)
+    read_stack(servers.prometheus.url, username="ada", password=SECRET)
+    assert logins == {servers.prometheus.url: True, servers.alertmanager.url: False}
 
 
 def test_playbook_on_a_host_without_pyyaml(servers, tmp_path):

@@ -154,6 +154,11 @@ class Simulation:
     def _describe(self, fired: Fired, chain: Sequence[LoadedRule], held: float, timing: Timing) -> Firing:
         alert, targets = fired.rule, self._targets[fired.rule]
         condition = max(0, fired.first - held)
+        earliest = max(0, condition - timing.step) + alert.duration
+        has_range = any(math.isfinite(rule.inputs.shortest_window) for rule in chain)
+        if condition and has_range:
+            # One sample of the copy stands for several real ones, of which an average needs the last.
+            condition += timing.spacing - self._get_scrape_interval([alert])
         offset = parse_duration(self._monitor.config.get("global", {}).get("rule_query_offset", "0s"))
         delays = {
             "scrape_interval and scrape_timeout": max(target.interval + target.timeout for target in targets),
@@ -161,7 +166,6 @@ class Simulation:
             "evaluation_interval": self._monitor.rulebook.sum_intervals(chain),
             "the rule's for": math.ceil(alert.duration / alert.interval) * alert.interval,
         }
-        earliest = max(0, condition - timing.step) + alert.duration
         has_resolved = fired.last < timing.after
         lasts = fired.last - fired.first + held - alert.duration if has_resolved else math.inf
         return Firing(self._monitor, fired.labels, delays, earliest, lasts, all(target.url for target in targets))
