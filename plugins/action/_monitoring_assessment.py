@@ -63,8 +63,10 @@ class ActionModule(Action):
             return {"failed": True, "msg": message, "error_type": type(error).__name__}
 
     def _assess(self, request: dict[str, Any], password: str, variables: dict[str, Any]) -> Mapping[str, Any]:
+        options: dict[str, Any] = {"settings": request}
+        if password:
+            options["url_password"] = password
         for _attempt in range(2):
-            options = {"settings": request, "url_password": password}
             result = to_plain(self._execute_module(_MODULE, options, task_vars=variables))
             if result.get("failed"):
                 raise AlertingError(result.get("msg"))
