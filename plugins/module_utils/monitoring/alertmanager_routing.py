@@ -8,6 +8,7 @@ Source: Alertmanager's documentation, "Configuration", <route> and <matcher>.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
@@ -42,6 +43,19 @@ class Route(NamedTuple):
     active_during: list[str]
 
 
+def select_sections(config: str, *names: str) -> str:
+    """Return top-level sections of YAML in the form that both servers print."""
+    return "".join(section for section in re.split(r"(?m)^(?=\w)", config) if section.partition(":")[0] in names)
+
+
+def select_routing(config: str) -> str:
+    """Return Alertmanager's configuration without the settings of the receivers, which may contain secrets."""
+    lines = re.findall(r"(?m)^(?:- name: .*|  \w+_configs:$)", select_sections(config, "receivers"))
+    receivers = "\n".join(f"{line} [hidden]" if line.startswith(" ") else line for line in lines)
+    routing = select_sections(config, "route", "inhibit_rules", "time_intervals", "mute_time_intervals")
+    return f"{routing}receivers:\n{receivers}\n"
+
+
 def parse_config(text: str) -> Any:
     """Return the YAML that a server has printed, with each scalar as text. Needs PyYAML. Raises AlertingError."""
     try:
@@ -69,6 +83,16 @@ def route_alert(config: Mapping[str, Any], labels: Labels) -> list[Route]:
         return [_to_route(leaf, receivers[leaf["receiver"]], labels) for leaf in leaves]
     except (AttributeError, LookupError, TypeError, ValueError, RecursionError):
         raise AlertingError("Cannot read the routes in Alertmanager's /api/v2/status.") from None
+
+
+def list_ordinary_receivers(config: Mapping[str, Any], heartbeat: Labels) -> set[str]:
+    """Return the receivers of other alerts with a heartbeat's labels. None of them is a dead man's switch."""
+    receivers: set[str] = set()
+    for name in ("PrometheusDown", "Other"):
+        for severity in ("critical", "warning", "info", ""):
+            routes = route_alert(config, {**heartbeat, "alertname": name, "severity": severity})
+            receivers.update(route.receiver for route in routes if route.integrations)
+    return receivers
 
 
 def is_silenced_by(silence: Mapping[str, Any], labels: Mapping[str, str]) -> bool:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ..base.errors import AlertingError
-from .alertmanager_routing import find_routes
+from .alertmanager_routing import list_ordinary_receivers, parse_config, route_alert
 from .prometheus import parse_duration
 from .rules import restrict_instances
 
@@ -73,13 +73,11 @@ def omit_unfit_alerts(
 def _describe_heartbeat_routes(own_labels: Mapping[str, str], plan: Plan) -> str:
     """Return a reason if Watchdog would reach a receiver of ordinary alerts, or else an empty string."""
     labels = {**plan["external_labels"], **own_labels, "alertname": "Watchdog"}
-    for config in plan["routes"]:
+    for text in plan["routes"]:
         try:
-            reached = _find_receivers(config, labels)
-            ordinary: set[str] = set()
-            for severity in ("critical", "warning", "info", ""):
-                ordinary |= _find_receivers(config, {**labels, "alertname": "PrometheusDown", "severity": severity})
-                ordinary |= _find_receivers(config, {**labels, "alertname": "Other", "severity": severity})
+            config = parse_config(text)
+            reached = {route.receiver for route in route_alert(config, labels)}
+            ordinary = list_ordinary_receivers(config, labels)
         except AlertingError as error:
             return f"it always fires, and its routes are unknown ({error})"
         if shared := sorted(reached & ordinary):
@@ -88,7 +86,3 @@ def _describe_heartbeat_routes(own_labels: Mapping[str, str], plan: Plan) -> str
                 'alertname="Watchdog", to a dead man\'s switch or to a receiver without integrations'
             )
     return ""
-
-
-def _find_receivers(config: str, labels: Mapping[str, str]) -> set[str]:
-    return {route.receiver for route in find_routes(config, labels) if route.integrations}

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import os
-import re
 import shutil
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -17,6 +16,7 @@ from ..base.errors import AlertingError
 from ..base.service_paths import resolve
 from ..base.untrusted import load_json
 from . import coverage, rule_paths
+from .alertmanager_routing import select_routing
 from .process import find_process, find_promtool
 from .prometheus import Http, Prometheus
 from .rule_files import read_text
@@ -162,17 +162,9 @@ def _read_routes(addresses: Sequence[str], installed: Installed, options: Option
         try:
             # The login of Prometheus is not meant for another server.
             status, body = Http(address, options["ca_cert"] or "", server_name="Alertmanager")("GET", "/api/v2/status")
-            routes.append(_drop_secrets(load_json(body, {"config": {"original": str}})["config"]["original"]))
+            routes.append(select_routing(load_json(body, {"config": {"original": str}})["config"]["original"]))
         except AlertingError as error:
             errors.append(str(error))
         except (ValueError, KeyError, TypeError):
             errors.append(f"{address}/api/v2/status returned HTTP {status} without a configuration")
     return routes, errors
-
-
-def _drop_secrets(config: str) -> str:
-    """Return the routes, and the receivers without their options. `config` is YAML as Alertmanager formats it."""
-    sections = dict(re.findall(r"(?m)^(\w+):\n((?:[- ].*\n|\n)*)", config))
-    lines = re.findall(r"(?m)^(?:- name: .*|  \w+_configs:)", sections["receivers"])
-    receivers = [line if line.startswith("-") else f"{line} [{{}}]" for line in lines]
-    return "\n".join(["route:", sections["route"], "receivers:", *receivers])

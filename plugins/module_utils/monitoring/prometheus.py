@@ -296,17 +296,6 @@ class Prometheus:
         data = self._get("/api/v1/query?" + urlencode({"query": f"count by (job, instance) ({expression})"}))
         return {_identify(row.get("metric") or {}) for row in data.get("result") or []}
 
-    def find_metrics(self, names: Collection[str]) -> set[tuple[str, str]]:
-        """Return the name and the job of the current series that have one of these names. Raises AlertingError."""
-        query = f'count by (__name__, job) ({{__name__=~"{"|".join(sorted(names))}"}})'
-        rows = self._get("/api/v1/query?" + urlencode({"query": query})).get("result") or []
-        found = (row.get("metric") or {} for row in rows)
-        return {(labels.get("__name__") or "", labels.get("job") or "") for labels in found}
-
-    def get_config_path(self) -> str:
-        """Return the path of the configuration, as Prometheus sees it. Raises AlertingError."""
-        return str(self.get_flags().get("config.file") or "")
-
     def reload(self) -> None:
         """Reload Prometheus over HTTP. Raises AlertingError if it rejects the request or the configuration."""
         status, body = self._http("POST", "/-/reload")

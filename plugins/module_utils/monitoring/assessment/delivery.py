@@ -13,7 +13,7 @@ from typing import Optional
 from ...base.errors import AlertingError
 from ...base.times import format_time, parse_exact_time
 from ..alertmanager_own import HEARTBEAT_ALERTS
-from ..alertmanager_routing import Route, iter_matchers, iter_silence_matchers, route_alert
+from ..alertmanager_routing import Route, iter_matchers, iter_silence_matchers, list_ordinary_receivers, route_alert
 from ..matchers import Labels, matches
 from .failures import Failure
 from .outcomes import LATE, NOBODY, PAGED, UNKNOWN, Outcome, format_bound
@@ -63,24 +63,27 @@ class Delivery:
             except AlertingError as error:
                 yield Outcome(UNKNOWN, f"{firing.labels['alertname']} fires. {error}")
 
-    def list_receivers(self, monitor: Monitor, alert: Labels, dead: Optional[Server] = None) -> set[str]:
+    def list_receivers(self, monitor: Monitor, alert: Labels) -> set[str]:
         """Return the receivers of an alert that fires now."""
-        labels = relabel(monitor.config, alert)
-        if labels is None:
-            return set()
-        living = [one for one in monitor.notifiers if dead not in (one, monitor)]
-        willing = [one for one in living if not _find_obstacle(one, labels, one.alerts, self._now)]
-        routes = [route for notifier in willing for route in route_alert(notifier.config, labels)]
-        return {describe_receiver(route) for route in routes if route.integrations}
+        return {describe_receiver(route) for _notifier, _labels, route in self._iter_open_routes(monitor, alert)}
 
     def list_heartbeat_receivers(self, dead: Optional[Server] = None) -> set[str]:
-        """Return the receivers that get a heartbeat, and that would not get the same alert under another name."""
-        receivers: set[str] = set()
+        """Return the dead man's switches that get a heartbeat, also without one server."""
+        receivers = set()
         for monitor in self._stack.monitors:
             for alert in (one for rule, one in monitor.rulebook.list_active() if is_heartbeat(rule)):
-                ordinary = self.list_receivers(monitor, {"alertname": "Other"})
-                receivers |= self.list_receivers(monitor, alert["labels"], dead) - ordinary
+                for notifier, labels, route in self._iter_open_routes(monitor, alert["labels"]):
+                    is_switch = route.receiver not in list_ordinary_receivers(notifier.config, labels)
+                    if is_switch and dead not in (monitor, notifier):
+                        receivers.add(describe_receiver(route))
         return receivers
+
+    def _iter_open_routes(self, monitor: Monitor, alert: Labels) -> Iterator[tuple[Notifier, Labels, Route]]:
+        labels = relabel(monitor.config, alert)
+        for notifier in monitor.notifiers:
+            if labels and not _find_obstacle(notifier, labels, notifier.alerts, self._now):
+                routes = route_alert(notifier.config, labels)
+                yield from ((notifier, labels, route) for route in routes if route.integrations)
 
     def _send(self, failure: Failure, firing: Firing, firings: Sequence[Firing]) -> Iterator[Outcome]:
         monitor = firing.monitor

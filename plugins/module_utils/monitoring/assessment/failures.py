@@ -152,14 +152,13 @@ class Failures:
     def lose_vault_node(self, lose: Callable[[Node], Failure]) -> Iterator[Failure]:
         """Yield the loss of a node, with the reaction of its cluster."""
         nodes = self._estate.list_nodes("vault", "vault-health")
-        leaders = self._leaders
         autopilot = {"vault_autopilot_(node_)?healthy": _set(0), "vault_autopilot_failure_tolerance": _decrement}
         condition = "the leader's autopilot reports the node"
 
         def describe(node: Node) -> Failure:
             failure = lose(node)
             peers = [other for other in _list_cluster(node, nodes) if other is not node and not other.is_down]
-            if node in leaders and len(peers) > 1:
+            if node in self._leaders and len(peers) > 1:
                 election = {"vault_core_active": _set(1), "probe_http_status_code": _set(200)}
                 failure.effects += _change_all(peers[:1], election)
             failure.perhaps += _change_all(peers, autopilot)
@@ -168,7 +167,7 @@ class Failures:
 
         yield from self._choose(nodes, describe)
         for reading in self._estate.read("count by (job, instance) (vault_autopilot_node_healthy == 1)"):
-            leader = next((node for node in leaders if reading.view in node.views), None)
+            leader = next((node for node in self._leaders if reading.view in node.views), None)
             if leader and reading.value > len(nodes):
                 reason = f"only {len(nodes)} of {reading.value:.0f} nodes are scraped"
                 unseen = Outcome(NOBODY, reason, "Scrape every node, with unauthenticated_metrics_access.")

@@ -16,6 +16,8 @@ from urllib.parse import urlsplit
 from ...base.errors import AlertingError
 from ...base.times import parse_exact_time
 from ...base.untrusted import DataError, load_json
+from ..alertmanager_routing import select_routing, select_sections
+from ..coverage import DISCOVERY_SECONDS
 from ..matchers import Labels, format_selector, require
 from ..prometheus import Http, Prometheus, Response, Target
 from .discovery import Systems, discover
@@ -23,8 +25,8 @@ from .rulebook import Rulebook
 
 MAX_SERVERS = 8
 _TIMEOUT = 10
-_DISCOVERY_SECONDS, _SETTLE_SECONDS = 7, 20
-"""After a reload, Prometheus takes five seconds to list its targets and Alertmanagers. The first scrapes follow."""
+_SETTLE_SECONDS = 20
+"""Maximum time after a reload to wait for the first scrapes and evaluations."""
 _STARTUP_SECONDS = 5
 """Maximum difference between the start of a process, and the start time in its API."""
 _STATUS = {"uptime": str, "config": {"original": str}, "cluster": {"peers": list}}
@@ -182,7 +184,7 @@ class Stack:
         monitor = Monitor(
             url,
             started_at,
-            _select_sections(config, "global", "alerting"),
+            select_sections(config, "global", "alerting"),
             api,
             rulebook,
             discover(api),
@@ -210,7 +212,7 @@ class Stack:
         notifier = Notifier(
             url,
             started_at,
-            _select_routing((status.get("config") or {}).get("original") or ""),
+            select_routing((status.get("config") or {}).get("original") or ""),
             peers=max(0, len(members) - 1),
             silences=[
                 one
@@ -229,7 +231,7 @@ def _read_when_settled(api: Prometheus, loaded_at: float) -> tuple[Rulebook, lis
         age = read_clock(api) - loaded_at
         rulebook, targets = Rulebook(api.list_groups()), api.list_targets()
         has_results = all(one.scraped_at for one in targets) and all(rule.is_evaluated for rule in rulebook.rules)
-        if age >= (_DISCOVERY_SECONDS if has_results else _SETTLE_SECONDS):
+        if age >= (DISCOVERY_SECONDS if has_results else _SETTLE_SECONDS):
             break
         time.sleep(1)
     return rulebook, targets
@@ -247,20 +249,7 @@ def _match_start_time(monitor: Monitor, target: Target, known: Sequence[Server])
     return found[0] if len(found) == 1 else None
 
 
-def _select_sections(config: str, *names: str) -> str:
-    """Return top-level sections of YAML in the form that both servers print."""
-    return "".join(section for section in re.split(r"(?m)^(?=\w)", config) if section.partition(":")[0] in names)
-
-
-def _select_routing(config: str) -> str:
-    """Return Alertmanager's configuration without the settings of the receivers, which may contain secrets."""
-    lines = re.findall(r"(?m)^(?:- name: .*|  \w+_configs:$)", _select_sections(config, "receivers"))
-    receivers = "\n".join(f"{line} [hidden]" if line.startswith(" ") else line for line in lines)
-    routing = _select_sections(config, "route", "inhibit_rules", "time_intervals", "mute_time_intervals")
-    return f"{routing}receivers:\n{receivers}\n"
-
-
 def _find_pools_with_login(config: str) -> set[str]:
-    jobs = _select_sections(config, "scrape_configs").split("\n- job_name: ")[1:]
+    jobs = select_sections(config, "scrape_configs").split("\n- job_name: ")[1:]
     with_login = (job for job in jobs if re.search(r"(?m)^  (authorization|bearer_token|http_headers)", job))
     return {job.partition("\n")[0].strip("'\"") for job in with_login}
