@@ -188,6 +188,16 @@ def test_routing(servers, config, verdict):
     assert predict(read(servers, "AnyDown", **config)).verdict == verdict
 
 
+def test_a_pending_alert_opens_the_group_first(servers):
+    stack = read(servers, "AnyDown", "Standing", route={"group_by": ["site"]})
+    stack.notifiers[0].alerts = []
+    ((rule, alert),) = stack.monitors[0].rulebook.list_active()
+    alert["state"] = "pending"
+    assert predict(stack).verdict == "late"
+    rule.duration = 86400
+    assert predict(stack).verdict == "paged"
+
+
 def test_a_time_interval_delays_the_page(servers):
     day = f"{datetime.now(UTC) + timedelta(days=3):%A}".lower()
     intervals = [

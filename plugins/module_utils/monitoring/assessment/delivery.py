@@ -113,7 +113,8 @@ class Delivery:
         for route in route_alert(notifier.config, labels):
             delays = {**failure.delays, **firing.delays}
             earlier = _relabel_all([one for one in others if one.earliest < firing.earliest])
-            joins_group = route.group in self._get_groups(notifier) | _list_groups(notifier, earlier)
+            pending = [one for one in self._iter_pending(notifier, sum(delays.values())) if one != labels]
+            joins_group = route.group in self._get_groups(notifier) | _list_groups(notifier, earlier + pending)
             hold = max(route.group_interval, route.group_wait) if joins_group else route.group_wait
             delays["group_interval, because its group has another alert" if joins_group else "group_wait"] = hold
             informed = set(firing.monitor.notifiers) - {failure.dead}
@@ -128,7 +129,7 @@ class Delivery:
                 yield Outcome(NOBODY, reason, f"Add a route for its labels: {_format_labels(labels)}.")
             elif labels in notifier.alerts:
                 yield Outcome(NOBODY, f"{name} fires already, so the failure adds no notification", f"Resolve {name}.")
-            elif obstacle := _find_obstacle(notifier, labels, notifier.alerts + sources, sent_at):
+            elif obstacle := _find_obstacle(notifier, labels, notifier.alerts + pending + sources, sent_at):
                 yield obstacle
             elif muted_for is None:
                 reason = f"{name} fires, but the time interval {intervals} mutes its route"
@@ -139,6 +140,15 @@ class Delivery:
                 if muted_for:
                     delays[f"the time interval {intervals}"] = muted_for + route.group_interval
                 yield _describe_arrival(name, route, delays, failure.deadline)
+
+    def _iter_pending(self, notifier: Notifier, seconds: float) -> Iterator[Labels]:
+        """Yield the alerts that are pending now, and that reach an Alertmanager within these seconds."""
+        for monitor in (one for one in self._stack.monitors if notifier in one.notifiers):
+            for rule, alert in monitor.rulebook.list_active():
+                fires_at = parse_exact_time(alert.get("activeAt")) + rule.duration
+                is_due = alert.get("state") == "pending" and fires_at < self._now + seconds
+                if is_due and (labels := relabel(monitor.config, alert["labels"])):
+                    yield labels
 
     def _find_doubt(self, firing: Firing, notifier: Notifier, route: Route, hold: float) -> str:
         if self._loses_alerts(firing.monitor, notifier):
