@@ -30,6 +30,16 @@
           - "{{ monitoring_watchdog_hosts | default('watchdog') }}"
           - "{{ monitoring_canary_hosts | default('vault_canary') }}"
 
+    # Otherwise, a run with only Alertmanagers and without receivers would succeed, and do nothing.
+    - name: Allow existing routes if the run installs alerts
+      ansible.builtin.set_fact:
+        __alertmanager_routes_optional: "{{ query('ansible.builtin.inventory_hostnames', __monitoring_pattern) | intersect(ansible_play_hosts) | length > 0 }}"
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+      tags: always
+      vars:
+        __monitoring_pattern: "{{ [monitoring_hosts | default('prometheus')] | flatten | join(',') }}"
+
 - name: Configure the receivers and routes of each Alertmanager
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts) | default('alertmanager') }}"
@@ -50,7 +60,7 @@
   gather_facts: false
   vars:
     # A later play installs the canary, so Prometheus may not have its metrics yet.
-    __monitoring_canaries: "{{ monitoring_canary_hosts | default('vault_canary') }}"
+    __monitoring_canaries: "{{ [monitoring_canary_hosts | default('vault_canary')] | flatten | join(',') }}"
     __monitoring_rules_planned_components: "{{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', __monitoring_canaries) else [] }}"
   roles:
     - role: custodes.security_dr.monitoring_rules

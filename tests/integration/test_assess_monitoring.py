@@ -10,10 +10,12 @@ from __future__ import annotations
 
 import copy
 import json
+import ssl
 import sys
 import time
 from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -22,9 +24,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring im
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import series
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.failures import ROWS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.links import find_link_problem
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.rulebook import Rulebook
 from lab.alertmanager import Alertmanager
 from lab.exporter import Exporter
+from lab.pki import Authority
 from lab.playbook import Playbook
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
@@ -255,6 +259,38 @@ def test_an_alertmanager_that_gets_no_alerts_is_not_trusted(servers):
     assert predict(stack).verdict == "unknown"
 
 
+def test_an_address_that_works_only_for_the_operator_is_not_trusted(servers, monkeypatch):
+    url = servers.alertmanager.url
+    monkeypatch.setattr(client.Prometheus, "list_alertmanagers", lambda _self: [f"{url}/wrong-prefix"])
+    (monitor,) = read_stack(servers.prometheus.url, alertmanagers=[url]).monitors
+    (problem,) = monitor.link_problems.values()
+    monkeypatch.setitem(servers.stack.monitors[0].link_problems, servers.stack.notifiers[0], problem)
+    case = predict(read(servers, "AnyDown"))
+    assert (case.verdict, "404" in case.reason) == ("unknown", True)
+    assert predict(read(servers, "AnyDown", "Heartbeat")).verdict == "paged"
+
+
+def test_prometheus_needs_its_own_login_and_ca(tmp_path):
+    authority = Authority(tmp_path)
+    with Receiver(certificate=authority.issue("am", ["127.0.0.1"])) as simulated:
+        simulated.answer("api/v2/receivers", 401)
+        context = ssl.create_default_context(cafile=authority.ca_file)
+        check = partial(find_link_problem, simulated.https, working_url=simulated.https, context=context)
+        assert "needs a CA" in check("  - basic_auth:\n")
+        assert "needs a login" in check("      ca_file: ca.pem\n")
+        assert not check("  - basic_auth:\n      ca_file: ca.pem\n")
+
+
+def test_a_rule_beyond_the_limit_of_its_group_does_not_page(servers):
+    stack = read(servers, "Stalled")
+    stack.monitors[0].rulebook.rules[0].limit = 19
+    assert predict(stack, "log_backend_down").verdict == "unknown"
+
+
+def test_a_failure_that_may_have_happened_is_no_missing_rule(servers):
+    assert predict(read(servers, "Standing")).verdict == "unknown"
+
+
 def test_only_a_given_address_gets_the_password(servers, monkeypatch):
     send, logins = client.http_api.request, {}
 
@@ -291,10 +327,9 @@ def test_playbook_on_a_host_without_pyyaml(servers, tmp_path):
     assert "Vault is sealed nobody" in result.flat_output, result.output
     record, page = ((playbook.cwd / f"monitoring-assessment.{kind}").read_text() for kind in ("json", "html"))
     assessment = json.loads(record)
-    assert {row["id"]: row["verdict"] for row in assessment["rows"]} == {
-        "shipper_stops": "paged",
-        "vault_sealed": "nobody",
-    }
-    assert {"Standing", "Watchdog"} <= {alert["alert"] for alert in assessment["standing"]}
+    sealed, shipper = assessment["rows"]
+    assert sealed["verdict"] == "nobody"
+    assert "pager" in {case["receiver"] for case in shipper["cases"]}
+    assert "Watchdog" in {alert["alert"] for alert in assessment["standing"]}
     assert "Broken" in page
     assert SECRET not in result.output + record + page + servers.stack.notifiers[0].config_text

@@ -86,7 +86,9 @@ def test_every_playbook_refuses_a_limit_without_its_hosts(tmp_path: Path) -> Non
 def test_run_that_is_limited_to_one_of_its_groups_does_not_succeed_idly(
     playbook: str, group: str, tmp_path: Path
 ) -> None:
-    code, output = run(tmp_path, str(ROOT / "playbooks" / playbook), "--limit", group)
+    # For assess_hosts, an unreachable host is a result.
+    strict = ("-e", "host_detection_fail_on=blind")
+    code, output = run(tmp_path, str(ROOT / "playbooks" / playbook), "--limit", group, *strict)
     assert code != 0, output
     assert re.search(r"(unreachable|failed)=[1-9]", output), output
 

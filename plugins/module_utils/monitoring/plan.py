@@ -49,7 +49,13 @@ def make_plan(server: Prometheus, options: Options, service_pid: int | None, war
         # On a new site, Alertmanager may not run yet.
         return {"routes": _read_routes(addresses, installed, options)[0]}
 
-    flags = server.get_flags()
+    try:
+        flags = server.get_flags()
+    except AlertingError as error:
+        raise AlertingError(
+            f"{error} Nothing was changed. The host connects with monitoring_rules_url, monitoring_rules_ca_cert (a "
+            "file on the host), monitoring_rules_username and monitoring_rules_password."
+        ) from error
     config = server.get_config_text()
     pid = find_process(flags)
     working_directory = str(server.get_runtime().get("CWD") or "/")

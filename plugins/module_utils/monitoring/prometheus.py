@@ -42,7 +42,7 @@ _RULE = {
 }
 _MAX_NAMED_TARGETS = 10
 _DATA = {
-    "groups": [{"file": str, "interval": float, "rules": [_RULE]}],
+    "groups": [{"file": str, "interval": float, "limit": int, "rules": [_RULE]}],
     "activeTargets": [
         {
             "labels": {str: str},

@@ -72,7 +72,8 @@ PREMISES = (
         "vault",
         'count(up{job="vault", cluster="", namespace=""} and on (job, instance) vault_core_active == 1) > 1 '
         'or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200) > 1',
-        "no cluster label separates several Vault targets that report as active, so one can hide a missing leader",
+        "several Vault targets report as active (clusters need a cluster label, and a standby forwards a scrape with "
+        "a token to its leader)",
     ),
     Premise(
         "VaultNoFailureTolerance",

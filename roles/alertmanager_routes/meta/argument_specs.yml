@@ -6,7 +6,7 @@ argument_specs:
       - Writes the entire Alertmanager configuration, checks it with amtool, reloads Alertmanager, and verifies that Alertmanager uses the new configuration.
       - Critical alerts go to every receiver in O(alertmanager_routes_critical). The C(Watchdog) alert goes to an external dead
         man's switch.
-      - Without receivers, routes and O(alertmanager_routes_install), the role changes nothing.
+      - Without receivers, routes and O(alertmanager_routes_install), C(deploy_monitoring) leaves Alertmanager unchanged.
       - C(docs/guides/monitoring.md) has examples.
     options:
       alertmanager_routes_state:

@@ -24,6 +24,7 @@ from .stack import Monitor, Notifier, Server, Stack
 from .time_intervals import find_wait
 
 HEARTBEAT_FIX = "send a heartbeat to an outside service (alertmanager_routes_watchdog)"
+_DOUBT_FIX = "Correct that, or prove the way in a drill. A heartbeat shows that Prometheus reaches Alertmanager."
 _PEER_TIMEOUT = 15
 """Default seconds that an Alertmanager waits for each peer before it. Its API does not show the setting."""
 _SENDING_SECONDS = 3
@@ -135,7 +136,7 @@ class Delivery:
                 reason = f"{name} fires, but the time interval {intervals} mutes its route"
                 yield Outcome(NOBODY, reason, "Give the alert a route without a time interval.")
             elif doubt := self._find_doubt(firing, notifier, route, hold):
-                yield Outcome(UNKNOWN, f"{name} fires, but {doubt}", "Run test_alert_delivery, and a drill.")
+                yield Outcome(UNKNOWN, f"{name} fires, but {doubt}", _DOUBT_FIX)
             else:
                 if muted_for:
                     delays[f"the time interval {intervals}"] = muted_for + route.group_interval
@@ -151,8 +152,8 @@ class Delivery:
                     yield labels
 
     def _find_doubt(self, firing: Firing, notifier: Notifier, route: Route, hold: float) -> str:
-        if self._loses_alerts(firing.monitor, notifier):
-            return f"{notifier.url} has none of the alerts that {firing.monitor.url} fires now"
+        if problem := self._check_link(firing.monitor, notifier):
+            return problem
         if self._failing_integrations.issuperset(route.integrations):
             return f"most notifications by {', '.join(route.integrations)} have failed in the last 15 minutes"
         if firing.lasts < hold:
@@ -161,13 +162,19 @@ class Delivery:
             return "its series come from another server, with an unknown delay"
         return ""
 
-    def _loses_alerts(self, monitor: Monitor, notifier: Notifier) -> bool:
-        due = []
+    def _check_link(self, monitor: Monitor, notifier: Notifier) -> str:
+        """Return why an alert may not reach the Alertmanager. An alert that has arrived settles it."""
+        problem = monitor.link_problems[notifier]
         for rule, alert in monitor.rulebook.list_active():
-            sent_by = parse_exact_time(alert.get("activeAt")) + rule.duration + _RESEND_SECONDS + 2 * rule.interval
-            if alert.get("state") == "firing" and max(sent_by, notifier.started_at + _RESEND_SECONDS) < self._now:
-                due.append(relabel(monitor.config, alert["labels"]))
-        return any(due) and not any(labels in notifier.alerts for labels in due)
+            labels = relabel(monitor.config, alert["labels"])
+            if not labels or alert.get("state") != "firing":
+                continue
+            if labels in notifier.alerts:
+                return ""
+            fired_at = parse_exact_time(alert.get("activeAt")) + rule.duration
+            if max(fired_at, notifier.started_at) + _RESEND_SECONDS + 2 * rule.interval < self._now:
+                problem = problem or f"{notifier.url} has none of the alerts that {monitor.url} fires now"
+        return problem
 
 
 def _relabel_all(firings: Sequence[Firing]) -> list[Labels]:

@@ -26,6 +26,7 @@ class LoadedRule:
     labels: Labels
     group: int
     interval: float
+    limit: int
     error: str
     is_evaluated: bool
     active: Sequence[Mapping[str, Any]]
@@ -61,9 +62,7 @@ class Rulebook:
 
     def __init__(self, groups: Sequence[Mapping[str, Any]]) -> None:
         self.rules = [
-            _parse_rule(rule, number, group.get("interval") or 60)
-            for number, group in enumerate(groups)
-            for rule in group.get("rules") or []
+            _parse_rule(rule, number, group) for number, group in enumerate(groups) for rule in group.get("rules") or []
         ]
         self._by_metric: dict[str, list[LoadedRule]] = {}
         for rule in self.rules:
@@ -128,7 +127,7 @@ def _get_metric(selector: Selector) -> str:
     return next((value for name, operator, value in selector if (name, operator) == ("__name__", "=")), "")
 
 
-def _parse_rule(rule: Mapping[str, Any], group: int, interval: float) -> LoadedRule:
+def _parse_rule(rule: Mapping[str, Any], number: int, group: Mapping[str, Any]) -> LoadedRule:
     expression = rule.get("query") or ""
     return LoadedRule(
         name=rule.get("name") or "",
@@ -137,8 +136,9 @@ def _parse_rule(rule: Mapping[str, Any], group: int, interval: float) -> LoadedR
         inputs=find_inputs(expression),
         duration=rule.get("duration") or 0,
         labels=rule.get("labels") or {},
-        group=group,
-        interval=interval,
+        group=number,
+        interval=group.get("interval") or 60,
+        limit=group.get("limit") or 0,
         error=rule.get("lastError") or "",
         is_evaluated=rule.get("health") != "unknown",
         active=rule.get("alerts") or [],

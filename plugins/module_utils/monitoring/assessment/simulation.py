@@ -77,6 +77,11 @@ class Simulation:
         self.firings: list[Firing] = []
         self.doubts: list[str] = []
 
+    def list_standing(self) -> list[str]:
+        """Return the affected alerts that are active for a failing target. The failure may have happened already."""
+        instances = {effect.target.instance for effect in self._effects}
+        return [rule.name for rule in self._open for one in rule.active if one["labels"].get("instance") in instances]
+
     def advance(self, horizon: float) -> None:
         """Add the alerts whose condition is met within `horizon` seconds."""
         candidates: dict[LoadedRule, float] = {}
@@ -119,7 +124,7 @@ class Simulation:
 
     def _confirm(self, alert: LoadedRule, screened_at: float) -> list[Firing]:
         chain = self._monitor.rulebook.add_sources([alert], self._targets)
-        failing = self._copy(chain, all_targets=any(rule.inputs.counts_targets for rule in chain))
+        failing = self._copy(chain, all_targets=any(rule.inputs.counts_targets or rule.limit for rule in chain))
         healthy = [course._replace(after=course.before) for course in failing]
         history = sum(rule.inputs.history for rule in chain)
         # A condition that outlasts the memory of its rules stays true.
@@ -131,6 +136,10 @@ class Simulation:
             fired = [one for one in self._promtool.play(durations, failing, timing) if one.rule is alert]
             if not fired:
                 continue
+            if 0 < alert.limit < len(fired):
+                raise AlertingError(
+                    f"it would fail with {len(fired)} alerts, because its group has limit: {alert.limit}."
+                )
             anyway = [one.labels for one in self._promtool.play(durations, healthy, timing)]
             if caused := [one for one in fired if one.labels not in anyway]:
                 return [self._describe(one, chain, durations[alert], timing) for one in caused]

@@ -21,6 +21,7 @@ from ..coverage import DISCOVERY_SECONDS
 from ..matchers import Labels, format_selector, require
 from ..prometheus import Http, Prometheus, Response, Target
 from .discovery import Systems, discover
+from .links import find_link_problem
 from .rulebook import Rulebook
 
 MAX_SERVERS = 8
@@ -64,6 +65,7 @@ class Monitor:
     Attributes:
         pools_with_login: the scrape jobs that send a token.
         notifiers: the Alertmanagers that get its alerts. `unread_notifiers` has the errors of the others.
+        link_problems: for each Alertmanager, a reason why the alerts may not arrive, or "".
     """
 
     url: str
@@ -76,6 +78,7 @@ class Monitor:
     pools_with_login: set[str]
     notifiers: list[Notifier] = field(default_factory=list)
     unread_notifiers: list[str] = field(default_factory=list)
+    link_problems: dict[Notifier, str] = field(default_factory=dict)
     config: Mapping[str, Any] = field(default_factory=dict)
 
     def list_targets(self, kind: str) -> list[Target]:
@@ -118,15 +121,19 @@ class Stack:
             self._identify(monitor, "alertmanager", self._add_notifier, self.notifiers)
 
     def _find_notifiers(self, monitor: Monitor, given: Sequence[Notifier]) -> None:
-        for url in monitor.api.list_alertmanagers()[:MAX_SERVERS]:
+        found, errors = {}, {}
+        for url in map(monitor.resolve, monitor.api.list_alertmanagers()[:MAX_SERVERS]):
             try:
-                monitor.notifiers.append(self._add_notifier(monitor.resolve(url)))
+                found[url] = self._add_notifier(url)
             except AlertingError as error:
-                monitor.unread_notifiers.append(str(error))
-        for notifier in given:
-            if monitor.unread_notifiers and notifier not in monitor.notifiers:
-                monitor.unread_notifiers.pop()
-                monitor.notifiers.append(notifier)
+                errors[url] = str(error)
+        replacements = [notifier for notifier in given if notifier not in found.values()]
+        found.update(zip(errors, replacements))
+        monitor.notifiers = list(found.values())
+        monitor.unread_notifiers = [error for url, error in errors.items() if url not in found]
+        for url, notifier in found.items():
+            problem = find_link_problem(url, monitor.config_text, notifier.url, self._access.context)
+            monitor.link_problems[notifier] = problem
 
     def _identify(
         self, monitor: Monitor, kind: str, add: Callable[[str], Server], known: Sequence[Server]

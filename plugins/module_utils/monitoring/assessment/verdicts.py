@@ -56,7 +56,11 @@ class Judge:
             own = [effect for effect in effects if effect.monitor is monitor]
             if own and monitor is not failure.dead:
                 simulations.append(Simulation(monitor, self._copiers[monitor], self._promtools[monitor], own))
-        best = silence = _explain_silence(failure, is_watched=bool(simulations))
+        silence = _explain_silence(failure, is_watched=bool(simulations))
+        if standing := [name for simulation in simulations for name in simulation.list_standing()]:
+            reason = f"no further rule fires, but {standing[0]} is active for this target already"
+            silence = Outcome(UNKNOWN, reason, f"Resolve {standing[0]}, and assess again.")
+        best = silence
         for horizon in list_horizons(failure.horizon):
             if time.monotonic() > self._ends_at:
                 return choose_best([best, Outcome(UNKNOWN, f"the assessment has ended after {MAX_SECONDS} s")])
