@@ -26,6 +26,7 @@ Server.base_env = {"GOMAXPROCS": "1", "GOGC": "300"}
 SLOWEST_TEST_FILES = (
     # These are slow with the marker `extra`.
     "test_ca_rotation.py",
+    "test_predicted_pages.py",
     "test_drill_failures.py",
     "test_assessed_disasters.py",
     "test_snapshot_role.py",

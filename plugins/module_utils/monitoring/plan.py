@@ -166,11 +166,16 @@ def _read_routes(addresses: Sequence[str], installed: Installed, options: Option
         return routes, errors
     for address in addresses:
         try:
-            # The login of Prometheus is not meant for another server.
-            status, body = Http(address, options["ca_cert"] or "", server_name="Alertmanager")("GET", "/api/v2/status")
-            routes.append(select_routing(load_json(body, {"config": {"original": str}})["config"]["original"]))
+            routes.append(_read_routing(address, options["ca_cert"] or ""))
         except AlertingError as error:
             errors.append(str(error))
-        except (ValueError, KeyError, TypeError):
-            errors.append(f"{address}/api/v2/status returned HTTP {status} without a configuration")
     return routes, errors
+
+
+def _read_routing(address: str, ca_cert: str) -> str:
+    # The login of Prometheus is not meant for another server.
+    status, body = Http(address, ca_cert, server_name="Alertmanager")("GET", "/api/v2/status")
+    try:
+        return select_routing(load_json(body, {"config": {"original": str}})["config"]["original"])
+    except (ValueError, KeyError, TypeError):
+        raise AlertingError(f"{address}/api/v2/status returned HTTP {status} without a configuration") from None

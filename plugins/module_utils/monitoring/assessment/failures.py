@@ -216,9 +216,11 @@ class Failures:
                 Effect(view.monitor, view.target, require(series), _set(date - skipped), healthy=Line(date, 1))
                 for view, series, date in group + own_dates
             ]
-            names = filter(None, map(labels.get, ("filepath", "secret_name", "name", "instance")))
+            name = (
+                labels.get("filepath") or labels.get("secret_name") or labels.get("name") or labels.get("instance", "")
+            )
             yield Failure(
-                next(names, "").partition("?")[0],
+                name.partition("?")[0],
                 effects,
                 delays={"the certificate's remaining life": skipped},
                 deadline=remaining,
