@@ -249,7 +249,7 @@ class Failures:
                 failure.effects += _change(view, stall, job=job, name=name)
                 failure.perhaps += _change(view, drop, job=job, name=name)
             for backend in backends:
-                word = next(word for kind, word in _BACKEND_WORDS.items() if kind in backend.kinds)
+                word = "|".join(word for kind, word in _BACKEND_WORDS.items() if kind in backend.kinds)
                 namesakes = [other for _job, other in outputs if re.search(word, other)]
                 if namesakes == [name]:
                     failure.effects += _stop_backend(backend)
