@@ -8,9 +8,9 @@
 # With the group `vault_site_b`, it talks to the active site, and installs the agent on both. Run deploy_vault for site B first.
 #
 # vault_store  Store for the snapshots: a URL, a dictionary, or a directory on the nodes. Default: the store of the last run.
-# vault_rpo  Accepted loss of data. Below 2m, the nodes archive the Raft log. Default: 30m, or that of the kit you are in, or of the archive.
+# vault_rpo  Accepted loss of data. Below 2m, the nodes archive the Raft log. Default: that of the last run, or 30m.
 # vault_protect_state  With `absent`, remove the agents and the playbook's objects in Vault. The snapshots and the kit stay. Default: present.
-# vault_protect_confirm  Name of the cluster, to confirm `absent` without a terminal.
+# vault_protect_confirm  Name of the cluster, to confirm `absent` or a weaker store without a terminal.
 # vault_protect_apply  In Kubernetes, apply the CronJob, or with false only write its files. Default: ask, and false without a terminal.
 # vault_protect_prove_again  Restore a new snapshot although an earlier one is proven. Default: false.
 # vault_protect_test_on_nodes  With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true.
@@ -23,7 +23,7 @@
 # vault_kit_password, vault_store_credentials, vault_key_shares, vault_snapshot_heartbeat  Answers to the questions, for a run without a terminal.
 # vault_protect_key_shares  Overrides vault_key_shares.
 #
-# The variables of the roles vault_snapshot and vault_restore_test also apply.
+# The variables of the roles vault_snapshot and vault_restore_test also apply. A later run keeps them: see docs/reference/protection.md.
 
 - name: Observe the cluster, and decide what to do
   hosts: all:localhost
@@ -62,7 +62,7 @@
 
     - name: Read the settings of the server and of an installed agent
       custodes.security_dr.vault_protection_host_info:
-        name: "{{ vault_snapshot_name | default(vault_protect_agent.variables.vault_snapshot_name) | default('') }}"
+        name: "{{ lookup('custodes.security_dr._agent_name') }}"
         python: "{{ vault_snapshot_python | default(omit) }}"
         service: "{{ vault_recovery_service | default(omit, true) }}"
         port: "{{ vault_api_addr | default('') | custodes.security_dr.server_address | urlsplit('port') | default(omit, true) }}"
@@ -91,12 +91,7 @@
     - name: Check everything, ask the questions, and create the canary and the logins
       custodes.security_dr.vault_protection:
         step: prepare
-        options: "{{ __vault_protect_options | combine(dict(extra=__vault_protect_extra)) }}"
-      vars:
-        # Only -e overrides this variable of the task.
-        vault_snapshot_destinations: null
-        __vault_protect_extra:
-          vault_snapshot_destinations: "{{ vault_snapshot_destinations }}"
+        options: "{{ __vault_protect_options }}"
       run_once: true # noqa: run-once[task]
       register: __vault_protect_prepared
       no_log: true
@@ -126,8 +121,7 @@
             name: custodes.security_dr.vault_snapshot
             tasks_from: python.yml
           vars:
-            __vault_snapshot_optional_is_needed: "{{ __vault_protect_host_plan.packages.needs_optional }}"
-            __vault_snapshot_log_is_needed: "{{ __vault_protect_host_plan.packages.needs_log }}"
+            __vault_snapshot_needs: "{{ __vault_protect_host_plan.packages }}"
           when: __vault_protect_host_plan.packages.uses_pip
 
         - name: Create the login of each agent

@@ -1,30 +1,8 @@
 ---
 # The part of protect_vault for a cluster in Kubernetes. These tasks run on the controller.
-- name: Write the manifest of the CronJob
-  ansible.builtin.import_tasks: write_cronjob.yml
-  vars:
-    __vault_cronjob: "{{ __vault_protect_prepared.cronjob }}"
-
-- name: Remove the file with the Secret that an earlier run has written
-  ansible.builtin.file:
-    path: "{{ __vault_protect_prepared.cronjob.secret_file | custodes.security_dr.controller_path }}"
-    state: absent
-  when: __vault_protect_prepared.cronjob.applies
-
-- name: Apply the CronJob, run one Job, and read its snapshot back
+- name: Write the CronJob, and apply and test it if that is confirmed
   custodes.security_dr._vault_cronjob:
-  when:
-    - __vault_protect_prepared.cronjob.applies
-    - not (ansible_check_mode and __vault_snapshot_manifest is changed)
-
-- name: Write the Secret of the CronJob
-  custodes.security_dr.safe_file:
-    path: "{{ __vault_protect_prepared.cronjob.secret_file | custodes.security_dr.controller_path }}"
-    content: "{{ __vault_protect_prepared.cronjob.secret | b64encode }}"
-    mode: "0600"
-  no_log: true
-  diff: false
-  when: not __vault_protect_prepared.cronjob.applies
+    step: protect
 
 # The CronJob runs only after you apply it, but the proof and the kit need a snapshot now.
 - name: Take the first snapshot from the controller
@@ -40,7 +18,7 @@
       custodes.security_dr.vault_snapshot_backup:
         stores: "{{ __vault_protect_prepared.controller.stores }}"
         state_directory: "{{ __vault_protect_state.path }}"
-        recovery_role: "{{ __vault_protect_prepared.cronjob.variables.vault_snapshot_recovery_role | default(omit, true) }}"
+        recovery_role: "{{ __vault_protect_prepared.cronjob.settings.recovery_role | default(omit, true) }}"
       module_defaults:
         group/custodes.security_dr.vault: "{{ __vault_protect_prepared.controller.connection }}"
   always:

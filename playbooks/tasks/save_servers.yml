@@ -6,7 +6,7 @@
 # __save_servers_nodes, __save_servers_agents  The hosts with a running server, and those with a snapshot agent.
 - name: Save the servers
   vars:
-    __save_servers_remembered: "{{ vault_protect_agent.variables | default({}) }}"
+    __save_servers_remembered: "{{ __save_servers_plan.kit.variables.vault_protect_agent.variables | default({}) }}"
     __save_servers_agent: "{{ vault_snapshot_name | default(__save_servers_remembered.vault_snapshot_name) | default('') }}"
   block:
     - name: Describe the server without its secrets

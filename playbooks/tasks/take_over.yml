@@ -20,7 +20,7 @@
   block:
     - name: Read the settings of the server and of an installed agent
       custodes.security_dr.vault_protection_host_info:
-        name: "{{ vault_snapshot_name | default(vault_protect_agent.variables.vault_snapshot_name) | default('') }}"
+        name: "{{ lookup('custodes.security_dr._agent_name') }}"
         python: "{{ vault_snapshot_python | default(omit) }}"
         service: "{{ __vault_takeover.nodes[inventory_hostname].service | default(omit, true) }}"
         port: "{{ __vault_takeover.nodes[inventory_hostname].url | urlsplit('port') | default(omit, true) }}"
@@ -42,8 +42,7 @@
         tasks_from: python.yml
         apply: {become: true, ignore_errors: true, ignore_unreachable: true}
       vars:
-        __vault_snapshot_optional_is_needed: "{{ __vault_protect_host_plan.packages.needs_optional }}"
-        __vault_snapshot_log_is_needed: "{{ __vault_protect_host_plan.packages.needs_log }}"
+        __vault_snapshot_needs: "{{ __vault_protect_host_plan.packages }}"
       when: inventory_hostname in __vault_takeover_plans and __vault_protect_host_plan.packages.uses_pip
 
     - name: Install the agent, and take a snapshot

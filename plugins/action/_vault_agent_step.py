@@ -1,16 +1,17 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a step of the agent's installation. The decisions are in module_utils/protection/agent_settings.py."""
+"""Run a step of the agent's installation. The decisions are in module_utils/protection/hosts/."""
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
+from datetime import datetime, timezone
 from functools import cached_property, partial
-from typing import Any
+from typing import Any, cast
 
 from ansible.errors import AnsibleError, AnsibleFilterError
 from ansible.module_utils.basic import missing_required_lib
@@ -22,15 +23,23 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import OUTDATED
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import SECRET_ID, FirstRuns, Job
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
-    agent_settings,
-    agents,
-    restore_test_settings,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_login import AgentLogin
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import Facts
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts import agent, restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.installed import InstalledAgent
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.jobs import (
+    AgentRenderer,
+    build_test_job,
+    describe_test_units,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.login import AgentLogin
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.merge import drop_role_defaults
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import (
+    HostSettings,
+    PackageSettings,
+    RestoreTestSettings,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_server import read_pod_server
@@ -46,6 +55,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
     hide,
     list_login_secrets,
     read_set,
+    read_task_variables,
     to_plain,
 )
 
@@ -53,6 +63,7 @@ Result = dict[str, Any]
 
 SPEC: dict[str, dict[str, Any]] = {
     "step": {"type": "str", "required": True, "choices": ["check", "grant", "install", "verify", "roll_back"]},
+    "role": {"type": "str", "choices": ["vault_snapshot", "vault_restore_test"]},
 }
 _PLACEHOLDER = "new"
 """Stands for the parts of a login that does not exist yet."""
@@ -62,12 +73,15 @@ class ActionModule(Action):
     """See the module of the same name for documentation."""
 
     _variables: dict[str, Any]
+    _role: str | None
+    _seen: dict[str, Any]
+    """The variables that were read. No message may show their secrets."""
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Result:
         """Run the task."""
         super().run(tmp, task_vars)
         args = self.validate_argument_spec(argument_spec=SPEC)[1]
-        self._variables = task_vars or {}
+        self._variables, self._role, self._seen = task_vars or {}, args["role"], {}
         steps = {
             "check": self._check,
             "grant": self._grant,
@@ -84,23 +98,23 @@ class ActionModule(Action):
             self.cleanup(force=True)
 
     def _check(self) -> Result:
-        facts, agent = self._facts, self._agent
-        if problems := facts["problems"]:
-            raise ProtectionError(f"Cannot install the snapshot agent: {', '.join(problems)}. Nothing was changed.")
-        job = agent.build_job(_PLACEHOLDER, _PLACEHOLDER, checks_login=False, is_requested=False)
-        result = self._call("check", {"snapshot": job})
-        if result.get("failed"):
-            return result
-        variables = self._read_own(("vault_snapshot_requirements", "vault_snapshot_wheels"))
+        plan, python = self._plan, None
+        if plan.agent:
+            if problems := self._facts["problems"]:
+                raise ProtectionError(f"Cannot install the snapshot agent: {', '.join(problems)}. Nothing was changed.")
+            job = self._renderer.build_job(_PLACEHOLDER, _PLACEHOLDER, checks_login=False, is_requested=False)
+            result = self._call("check", {"snapshot": job})
+            if result.get("failed"):
+                return result
+            python = self._facts["python"]
         # A virtual environment without pip is from protect_vault, and its host may reach no package index.
-        packages = facts["python"]["packages"] if facts["python"] else {}
+        packages = python["packages"] if python else {}
         prefers_controller = bool(packages) and "pip" not in packages
         source = wheels.Source(prefers_controller, self._task.check_mode, Display().warning)
-        planned = source.plan(variables, facts["python"], agent.settings.destinations, agent.plan.log_rpo)
-        return {"changed": False, "packages": asdict(planned)}
+        return {"changed": False, "packages": asdict(source.plan(plan, python, self._package_settings))}
 
     def _grant(self) -> Result:
-        if not self._plan.has_agent or not self._agent.settings.admin:
+        if not (self._plan.agent and self._plan.agent.settings.admin):
             return {"changed": False}
         if not self._task.no_log:
             raise ProtectionError("Cannot run this step: its result has secrets. Set no_log: true.")
@@ -109,14 +123,14 @@ class ActionModule(Action):
         return {**granted._asdict(), "notes": list(login.iter_warnings(granted))}
 
     def _install(self) -> Result:
-        granted = to_plain(self._get_result(Registered.GRANT))
+        granted = to_plain(self._get_result(Registered.GRANT)) if self._plan.agent else {}
         if "problem" in granted:
             return {"failed": True, "msg": granted["problem"]}
         plan, secret_id = self._plan, granted.get("secret_id")
         with self._upload(plan.packages.wheels) as bundle:
             result = self._call("install", {**self._build_job(granted), **bundle})
         if plan.program_from and not (result.get("failed") or self._task.check_mode):
-            server, path = read_pod_server(open_statefulset(plan.program_from)), restore_test_settings.POD_PROGRAM
+            server, path = read_pod_server(open_statefulset(plan.program_from)), restore_test.POD_PROGRAM
             if install_program(server, self._low_level_execute_command, self._connection, self._host, path):
                 result.update(changed=True, has_changed_test=True)
         # Without an answer, the host may have the secret ID. The next run then destroys the unused one.
@@ -126,30 +140,35 @@ class ActionModule(Action):
                     login.settle(secret_id, is_installed=result["is_installed"])
             except ProtectionError as error:
                 result.update(failed=True, msg=f"{result.get('msg', '')} {self._hide(str(error))}".strip())
-        of_settings = self._agent.warnings if plan.has_agent else ()
+        of_settings = plan.agent.warnings if plan.agent else ()
         for warning in (*of_settings, *granted.get("notes", ()), *result.pop("notes", ())):
-            # A run with a plan of protect_vault goes on to update the kit.
-            if not (plan.planned_at and OUTDATED in warning):
+            # protect_vault goes on to update the kit.
+            if self._role or OUTDATED not in warning:
                 Display().warning(warning)
+        if self._role and (obstacle := result.get("sandbox_obstacle")):
+            # Check mode has not installed bubblewrap.
+            result.update(changed=True, failed=not self._task.check_mode)
+            result["msg"] = f"Cannot install the restore test: {obstacle}. Fix the cause, and run this again."
         return {**result, "changed": bool(result.get("changed") or plan.packages.are_missing)}
 
     def _build_job(self, granted: Mapping[str, Any]) -> Job:
         plan = self._plan
-        python = self._read_own(("vault_snapshot_python",)).get("vault_snapshot_python", "/usr/bin/python3")
-        job: Job = {"python": python, "files": plan.files}
+        job: Job = {"python": self._package_settings.python, "files": plan.files}
         if plan.site_record:
             job["site_record"] = plan.site_record
         if plan.restore_test:
-            docs_url = self._read_own(("custodes_docs_url",)).get("custodes_docs_url", "")
-            documentation = unit_documentation(docs_url, "backups")
-            job["restore_test"] = restore_test_settings.build_job(plan.restore_test, documentation)
-        if plan.has_agent:
+            docs_url = self._read_own(["custodes_docs_url"]).get("custodes_docs_url", "")
+            job["restore_test"] = build_test_job(plan.restore_test, unit_documentation(docs_url, "backups"))
+            # protect_vault chooses one prover in the next step.
+            if self._role and plan.restore_test.settings.verify:
+                job["runs_test"] = True
+        if plan.agent:
             # All hosts share the AppRole, but only the first one reports a change to it.
             grants = (self._get_result(Registered.GRANT, host) for host in self._variables["ansible_play_hosts_all"])
-            job["snapshot"] = self._agent.build_job(
+            job["snapshot"] = self._renderer.build_job(
                 granted.get("role_id") or _PLACEHOLDER,
                 granted.get("secret_id") or self._facts["credentials"].get(SECRET_ID) or _PLACEHOLDER,
-                checks_login=not self._agent.settings.has_own_login and not self._site_state["stopped"],
+                checks_login=not plan.agent.has_own_login and not self._site_state["stopped"],
                 is_requested=plan.is_requested or any(one.get("changed") for one in grants),
             )
         return job
@@ -159,10 +178,10 @@ class ActionModule(Action):
         if plan.inspects_standby:
             runs["inspects_standby"] = True
         if not self._task.check_mode:
-            if plan.has_agent and self._agent.has_sites and self._agent.settings.verify:
-                runs["standby_service"] = f"custodes-standby{self._agent.settings.suffix}.service"
+            if plan.agent and plan.agent.settings.verify and self._renderer.has_sites:
+                runs["standby_service"] = f"custodes-standby{self._renderer.suffix}.service"
             if plan.proves_log:
-                runs["log_config"] = f"{self._agent.settings.config_directory}/snapshot.json"
+                runs["log_config"] = f"{self._renderer.directory}/snapshot.json"
             runs.update(self._plan_proof() if plan.restore_test else {})
         result: Result = self._call("verify", {**runs, "host": self._host}) if runs else {"changed": False}
         if self._task.check_mode or result.get("failed") or not plan.restore_test:
@@ -171,9 +190,9 @@ class ActionModule(Action):
             result.update(changed=True, escrow=self._make_escrow(plan.proof.escrow, plan.restore_test))
         return result
 
-    def _make_escrow(self, request: Mapping[str, Any], restore_test: Mapping[str, Any]) -> Result:
+    def _make_escrow(self, request: Mapping[str, Any], test: restore_test.RestoreTest) -> Result:
         """The key shares must not be options of a module, which can reach the host's disk."""
-        limits = restore_test_settings.describe_units(restore_test, "").limits
+        limits = describe_test_units(test.settings, is_on_node=bool(test.server)).limits
         verdict = make_escrow(partial(feed, self._low_level_execute_command), request, limits)
         return {**verdict._asdict(), "text": escape_line(hide(verdict.text, {}, [request["key_shares"]]))}
 
@@ -216,13 +235,13 @@ class ActionModule(Action):
     def _log_in(self) -> Iterator[AgentLogin]:
         if HVAC_IMPORT_ERROR is not None:
             raise ProtectionError(missing_required_lib("hvac"))
-        agent, hostvars = self._agent, self._variables["hostvars"]
+        renderer, hostvars = self._renderer, self._variables["hostvars"]
         active = self._site_state["active_hosts"] if self._site_state["stopped"] else ()
         urls = [url for host in active for url in read_set(hostvars[host], ("vault_api_addr",)).values()]
         environments = to_plain(self._templar.template(self._task.environment or []))
         allow_ssh(self._variables)
         with admin_login.using_environment({name: value for one in environments for name, value in one.items()}):
-            yield AgentLogin(agent.access, admin_login.complete(agent.get_admin(urls), "vault_snapshot_admin"))
+            yield AgentLogin(renderer.access, admin_login.complete(renderer.get_admin(urls), "vault_snapshot_admin"))
 
     @property
     def _host(self) -> str:
@@ -231,10 +250,14 @@ class ActionModule(Action):
     def _get_result(self, step: Registered, host: str = "") -> Mapping[str, Any]:
         return step.read(self._variables, host or self._host)
 
-    def _read_own(self, names: tuple[str, ...]) -> dict[str, Any]:
-        """Unlike ``hostvars``, the variables of the task include those of the play and of the role."""
-        own = {name: self._variables[name] for name in names if name in self._variables}
-        return read_set(self._templar.template(own), names)
+    def _read_own(self, names: Sequence[str]) -> dict[str, Any]:
+        variables = read_task_variables(self._templar, self._variables, names)
+        self._seen.update(variables)
+        return variables
+
+    @cached_property
+    def _package_settings(self) -> PackageSettings:
+        return PackageSettings.read(Basis(self._read_own(PackageSettings.list_variables())))
 
     @cached_property
     def _facts(self) -> Facts:
@@ -246,38 +269,44 @@ class ActionModule(Action):
 
     @cached_property
     def _plan(self) -> HostPlan:
-        """The plan of protect_vault, or else the variables of the role."""
-        if planned := self._variables.get("__vault_protect_host_plan"):
-            return HostPlan.from_dict(to_plain(self._templar.template(planned)))
-        given = self._read_own(agent_settings.VARIABLES)
-        # If the role has other destinations, this value may refer to secrets that only other playbooks get.
+        """The plan of protect_vault, or else that of a role's variables."""
+        if not self._role:
+            planned = to_plain(self._templar.template(self._variables["__vault_protect_host_plan"]))
+            self._seen.update(planned)
+            return HostPlan.from_dict(planned)
+        # If the role has other stores, this value may refer to secrets that only other playbooks get.
         with suppress(AnsibleError):
-            given.update(self._read_own(("vault_store",)))
-        chosen = agent_settings.drop_defaults(given, list(self._variables["hostvars"][self._host]))
-        variables = agents.keep_protection(Host(self._host, chosen, self._facts))
+            self._read_own(["vault_store"])
+        if self._role == "vault_restore_test":
+            self._read_own(RestoreTestSettings.list_variables())
+            return HostPlan(restore_test=restore_test.specify_for_role(self._seen))
+        self._read_own([*HostSettings.list_variables(), "vault_api_addr", "vault_product"])
+        given = drop_role_defaults(HostSettings, self._seen, list(self._variables["hostvars"][self._host]))
+        specified = agent.specify_for_role(
+            Host(self._host, given, self._facts), self._list_peers(), datetime.now(timezone.utc)
+        )
         packages = to_plain(self._get_result(Registered.CHECK).get("packages", {}))
-        return HostPlan(snapshot=variables, packages=Packages(**packages))
+        return HostPlan(specified, packages=Packages(**packages))
+
+    def _list_peers(self) -> list[InstalledAgent]:
+        inspections = [self._get_result(Registered.INSPECTION, host) for host in self._variables["ansible_play_hosts"]]
+        facts: list[Any] = [read_set(one["host"], ("configs", "units")) for one in inspections if "host" in one]
+        return list(map(InstalledAgent.from_facts, facts))
 
     @cached_property
-    def _agent(self) -> Agent:
-        inspections = (self._get_result(Registered.INSPECTION, host) for host in self._variables["ansible_play_hosts"])
-        peers: list[Any] = [read_set(one["host"], ("configs", "timeout")) for one in inspections if "host" in one]
+    def _renderer(self) -> AgentRenderer:
         groups = self._variables["groups"]
         is_in_site = bool(groups.get(GROUPS["b"])) and any(self._host in groups.get(one, ()) for one in GROUPS.values())
-        variables, planned_at = self._plan.snapshot or {}, self._plan.planned_at
-        return Agent(self._host, variables, self._facts, peers, is_in_site=is_in_site, planned_at=planned_at)
+        return AgentRenderer(cast(agent.HostAgent, self._plan.agent), self._host, self._facts, is_in_site)
 
     @cached_property
     def _site_state(self) -> Mapping[str, Any]:
-        record = self._facts["site_record"] if self._agent.has_sites else ""
+        record = self._facts["site_record"] if self._renderer.has_sites else ""
         return site_state(record, self._host, self._variables["groups"])
 
     def _hide(self, message: str) -> str:
+        secrets: list[Any] = [value for name, value in self._seen.items() if name.endswith("_credentials")]
         plan: HostPlan = vars(self).get("_plan", HostPlan())
-        given = plan.snapshot or {}
-        admin = given.get("vault_snapshot_admin")
-        secrets = [
-            given.get("vault_snapshot_credentials"),
-            list_login_secrets(admin if isinstance(admin, dict) else {}),
-        ]
-        return hide(message, given, secrets)
+        if plan.agent:
+            secrets += [plan.agent.settings.credentials, list_login_secrets(plan.agent.settings.admin)]
+        return hide(message, self._seen, secrets)

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
+from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import (
     read_kit,
@@ -33,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environ
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import SHORT, VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set, to_plain
 
@@ -117,6 +119,25 @@ class ActionModule(Action):
             kit = read_kit_without_secrets(path, cluster_id)
         except FileError:
             return Backup()
-        if password := self._read("vault_kit_password"):
-            kit = read_kit(path, VaultCipher(self._templar, str(password)))["variables"]
+        if not self._read("vault_kit_password") and (found := self._open_without_password(kit)):
+            return Backup(found, kit.get("vault_recovery_rpo"))
+        password = self._read("vault_kit_password") or ask(
+            f"Password of the kit {path}, which has the store's key", True
+        )
+        if not password:
+            raise ConfigError(
+                f"The key of the store is in the recovery kit {path}, which needs its password. Set vault_kit_password "
+                "or vault_store_credentials, or export your own key for the store, such as AWS_ACCESS_KEY_ID."
+            )
+        kit = read_kit(path, VaultCipher(self._templar, str(password)))["variables"]
         return Backup(stores(kit.get("vault_recovery_store")), kit.get("vault_recovery_rpo"))
+
+    def _open_without_password(self, kit: Mapping[str, Any]) -> list[dict[str, Any]]:
+        locked = stores(kit.get("vault_recovery_store"))
+        found = discovery.replace_keys(locked, self._read("vault_store_credentials"), os.environ)
+        if found and found != locked:
+            Display().warning(
+                "Without vault_kit_password, the assessment uses your own access to the store. It does not test the "
+                "kit's key, and cannot read an archived log."
+            )
+        return found

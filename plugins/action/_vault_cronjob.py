@@ -1,28 +1,42 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Apply the CronJob that protect_vault has written, and test it."""
+"""Write the snapshot CronJob. For protect_vault, also apply it and test it."""
 
 from __future__ import annotations
 
+import json
 import tempfile
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-import yaml
+from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import owned_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pod_target import open_kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan, CronJob
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.merge import drop_role_defaults
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import read_deployed
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.plan import CronJob, specify_for_role
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import PodSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import (
+    build_objects,
+    format_manifest,
+    read_manifest,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_task_variables, to_plain
+
+Result = dict[str, Any]
+SPEC: dict[str, dict[str, Any]] = {"step": {"type": "str", "required": True, "choices": ["role", "protect"]}}
 
 
 class ActionModule(Action):
@@ -30,44 +44,81 @@ class ActionModule(Action):
 
     TRANSFERS_FILES = False
 
-    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Result:
         """Run the task."""
         super().run(tmp, task_vars)
-        work = to_plain((task_vars or {})["__vault_protect_prepared"])
-        job, plan = CronJob(**work["cronjob"]), ControllerPlan(**work["controller"])
+        step, variables = self.validate_argument_spec(argument_spec=SPEC)[1]["step"], task_vars or {}
+        if step == "role":
+            return self._write_for_role(variables)
+        work = to_plain(variables["__vault_protect_prepared"])
+        cronjob = CronJob.from_dict(work["cronjob"])
         try:
-            return self._apply(job, plan, needs_snapshot=work["needs_snapshot"])
+            return self._protect(cronjob, work)
         except (CustodesError, OSError) as error:
-            message = hide(str(error), plan.stores[0], [load_json(job.secret)["stringData"]])
+            message = hide(str(error), work["controller"]["stores"][0], [cronjob.secret["stringData"]])
             state = "The logins exist, and the kit has them. Fix the cause, and run the playbook again."
             return {"failed": True, "msg": f"Cannot set up the snapshots. {message} {state}"}
 
-    def _apply(self, job: CronJob, plan: ControllerPlan, *, needs_snapshot: bool) -> dict[str, Any]:
-        kubectl = open_kubectl(plan.connection["kubernetes"], job.variables)
-        manifest = Path(controller_path(job.variables["vault_snapshot_kubernetes_manifest"]))
-        objects = [load_json(job.secret), *yaml.safe_load_all(manifest.read_text(encoding="utf-8"))]
-        has_changed = pod_job.apply(kubectl, objects, check_mode=self._task.check_mode)
-        needs_job = has_changed or needs_snapshot or not pod_job.is_tested(pod_job.read_cronjob(kubectl))
+    def _write_for_role(self, task_vars: Mapping[str, Any]) -> Result:
+        variables = read_task_variables(self._templar, task_vars, [*PodSettings.list_variables(), "vault_api_addr"])
+        # If the role has other destinations, this value may refer to secrets that only other playbooks get.
+        with suppress(AnsibleError):
+            variables.update(read_task_variables(self._templar, task_vars, ["vault_store"]))
+        of_inventory = list(task_vars["hostvars"][task_vars["inventory_hostname"]])
+        try:
+            deployed = read_deployed(read_manifest(variables["vault_snapshot_kubernetes_manifest"]))
+            cronjob = specify_for_role(drop_role_defaults(PodSettings, variables, of_inventory), deployed)
+            return {"changed": self._write_manifest(cronjob, build_objects(cronjob.settings)), "snapshot": ""}
+        except (CustodesError, ValueError) as error:
+            return {"failed": True, "msg": hide(str(error), variables, [])}
+
+    def _write_manifest(self, cronjob: CronJob, objects: list[dict[str, Any]]) -> bool:
+        for warning in cronjob.warnings:
+            Display().warning(warning)
+        return self._write(cronjob.settings.manifest, format_manifest(objects), 0o644)
+
+    def _write(self, path: str, text: str | None, mode: int) -> bool:
+        """Return whether the file changes. Without a text, it is removed. Raises FileError."""
+        path, wanted = controller_path(path), None if text is None else owned_files.Content(text.encode(), mode)
+        found = owned_files.read(path)
+        has_changed = wanted != (found and owned_files.Content(found.data, found.mode))
+        if has_changed and not self._task.check_mode:
+            owned_files.put(path, wanted)
+        return has_changed
+
+    def _protect(self, cronjob: CronJob, work: Mapping[str, Any]) -> Result:
+        objects = build_objects(cronjob.settings)
+        secret = None if cronjob.applies else json.dumps(cronjob.secret, indent=2, sort_keys=True) + "\n"
+        changes = [self._write_manifest(cronjob, objects), self._write(cronjob.secret_file, secret, 0o600)]
+        if not cronjob.applies:
+            return {"changed": any(changes), "snapshot": ""}
+        kubectl = open_kubectl(work["controller"]["connection"]["kubernetes"], cronjob.settings.namespace)
+        has_changed = job.apply(kubectl, [cronjob.secret, *objects], check_mode=self._task.check_mode)
+        is_untested = has_changed or work["needs_snapshot"] or not job.is_tested(job.read_cronjob(kubectl))
+        needs_job = is_untested and cronjob.settings.verify
+        changes += [has_changed, needs_job]
         if self._task.check_mode:
-            return {"changed": needs_job, "snapshot": ""}
+            return {"changed": any(changes), "snapshot": ""}
         snapshot = ""
         if needs_job:
-            snapshot = pod_job.run_job(kubectl)
+            snapshot = job.run_job(kubectl)
             Display().display(f"A Job has stored {snapshot}.")
-            Display().display(_read_back(plan.stores[0], snapshot))
-        has_pruned = pod_job.prune(kubectl)
-        return {"changed": needs_job or has_pruned, "snapshot": snapshot}
+            Display().display(_read_back(StoreSpec(work["controller"]["stores"][0]), snapshot))
+        elif has_changed:
+            job.mark_untested(kubectl)
+        changes.append(job.prune(kubectl))
+        return {"changed": any(changes), "snapshot": snapshot}
 
 
-def _read_back(options: Mapping[str, Any], snapshot: str) -> str:
+def _read_back(options: StoreSpec, snapshot: str) -> str:
     """Return the result. With a cloud identity, only the pod may have access. Raises CustodesError."""
-    if options.get("age_recipients") and not options.get("age_identity"):
+    if options.lacks_age_identity:
         return "The controller cannot read it back without age_identity in vault_store."
     try:
         store = open_store(options)
         store.list_snapshots()
     except StoreError as error:
-        return hide(f"The controller cannot read it back. {error}", options, [])
+        return hide(f"The controller cannot read it back. {error}", dict(options), [])
     # Not through base/: the directory is new and private.
     with tempfile.TemporaryDirectory(prefix="custodes-") as directory:
         fetch([store], snapshot, Path(directory), 1, datetime.now(timezone.utc))

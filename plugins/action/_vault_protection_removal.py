@@ -12,16 +12,16 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_protection import SiteReader
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pod_target import open_kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_for_cronjob
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.removal import plan_removal
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR, VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets, to_plain
 
@@ -40,22 +40,22 @@ class ActionModule(Action):
         args = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1])
         if HVAC_IMPORT_ERROR is not None:
             return {"failed": True, "msg": missing_required_lib("hvac")}
-        reader, settings = SiteReader(self._templar, task_vars or {}), {}
+        reader, settings = RunReader(self._templar, task_vars or {}), {}
         try:
-            settings = reader.read_settings(args["options"]["nodes"])
-            site = reader.read_site(args["options"], settings, check_mode=self._task.check_mode)
-            with auth.session(Connection.from_options(site.admin), site.admin) as client:
+            settings = reader.read_variables(args["options"]["nodes"])
+            run = reader.read_run(args["options"], settings, check_mode=self._task.check_mode)
+            with auth.session(Connection.from_options(run.admin), run.admin) as client:
                 if args["plan"]:
-                    return self._delete(site, client, args["plan"])
-                return {"changed": False, "plan": asdict(plan_removal(site, client))}
+                    return self._delete(run, client, args["plan"])
+                return {"changed": False, "plan": asdict(plan_removal(run, client))}
         except (CustodesError, AnsibleError, ValueError) as error:
             message = hide(str(error), settings, list_login_secrets(settings.get("vault_protect_vault", {})))
             state = "The removal is incomplete. Run this again." if args["plan"] else "Nothing was changed."
             return {"failed": True, "msg": f"Cannot remove the protection. {message.removesuffix(f' {state}')} {state}"}
 
-    def _delete(self, site: Site, client: VaultClient, plan: Mapping[str, Any]) -> dict[str, Any]:
+    def _delete(self, run: Run, client: VaultClient, plan: Mapping[str, Any]) -> dict[str, Any]:
         if plan["resources"] and not self._task.check_mode:
-            pod_job.delete(open_kubectl(site.admin["kubernetes"], site.settings), plan["resources"])
+            job.delete(open_for_cronjob(run), plan["resources"])
         for path in () if self._task.check_mode else plan["objects"]:
             client.request("DELETE", path)
         Display().display("\n".join(plan["notes"]))

@@ -11,14 +11,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import yaml
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_assessment_report import show
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import recall_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
@@ -29,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connect
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
@@ -100,8 +99,8 @@ class ActionModule(Action):
         if not job:
             return options, []
         try:
-            manifest = Path(controller_path(job["variables"]["vault_snapshot_kubernetes_manifest"])).read_text("utf-8")
-            return saved_namespace.capture(options, manifest, load_json(job["secret"]), recall_namespace(kit), _parse)
+            manifest = Path(controller_path(job["settings"]["manifest"])).read_text("utf-8")
+            return saved_namespace.capture(options, manifest, job["secret"], recall_namespace(kit), parse_manifest)
         except (CustodesError, OSError) as error:
             return options, [f"The kit lacks the current Helm release and CronJob. {error}"]
 
@@ -122,11 +121,3 @@ class ActionModule(Action):
         hosts, hostvars = [*sites["hosts"], *sites["standby_hosts"]], self._variables["hostvars"]
         addresses = {host: read_set(hostvars[host], ["vault_api_addr"]).get("vault_api_addr", "") for host in hosts}
         return {**sites, "addresses": addresses, "inspections": self._collect(Registered.VERIFY)}
-
-
-def _parse(manifest: str) -> list[dict[str, Any]]:
-    try:
-        return list(filter(None, yaml.load_all(manifest, getattr(yaml, "CSafeLoader", yaml.SafeLoader))))
-    except yaml.YAMLError as error:
-        # The error quotes a line, which may have a secret.
-        raise ProtectionError(f"Cannot read a manifest as YAML ({type(error).__name__}).") from None

@@ -16,13 +16,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.text imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import Python
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import find_obstacle
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import to_bool
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.placement import ON_NODES
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sandbox_jobs import SECRETS_DIRECTORY
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sandbox_place import (
     Candidate,
     choose_place,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import to_bool
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import pod_selection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action

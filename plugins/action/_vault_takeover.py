@@ -12,7 +12,6 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_protection import SiteReader, add_packages
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
@@ -22,16 +21,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit import namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_access import VARIABLE
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_takeover, takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import SPARE
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import LOGINS
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import takeover as pod_takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import RECOVERY
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader, add_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set, to_plain
 
@@ -84,32 +85,32 @@ class ActionModule(Action):
 
     def _prepare(self, request: Mapping[str, Any]) -> dict[str, Any]:
         kit = CurrentKit(self._templar, self._variables)
-        site = self._read_site(request, kit)
+        run = self._read_run(request, kit)
         if request.get("only_follows"):
-            site = takeover.select_installed(site)
-            if not site.agents:
+            run = takeover.select_installed(run)
+            if not run.agents:
                 # The nodes may be a copy, even with the addresses of the original.
                 return {"notes": ["These nodes have no agent, so no recovery kit was changed."]}
             known = [host.get("vault_api_addr") for host in read_kit_hosts(kit.path).values()]
-            if not all(host.configured_address in known for host in site.nodes):
+            if not all(host.configured_address in known for host in run.nodes):
                 raise ProtectionError(f"{kit.path} is not a recovery kit with these nodes.")
         if not kit.read(None)["exists"]:
             raise ProtectionError(takeover.Gap.KIT.value)
         if not (password := kit.find_password(request.get("kit_password") or "")):
             raise ProtectionError(takeover.Gap.PASSWORD.value)
         keys = request.get("store_credentials") or {}, request.get("kit_store_credentials") or {}
-        work = takeover.plan_takeover(site, kit.read(password)["variables"], *keys)
+        work = takeover.plan_takeover(run, kit.read(password)["variables"], *keys)
         updated = _update(kit, password, work.kit)
         variables = work.kit["variables"]
         login = variables.get(LOGINS[SPARE]) or variables[LOGINS[RECOVERY]]
-        add_packages(work.hosts, site)
+        add_packages(work.hosts, run)
         return {
             "changed": updated["changed"],
-            "hosts": {name: asdict(plan) for name, plan in work.hosts.items()},
+            "hosts": {name: to_plain(asdict(plan)) for name, plan in work.hosts.items()},
             "kit": work.kit,
             "kit_directory": str(kit.path),
             "kit_password": password,
-            "connection": {**site.admin, **login},
+            "connection": {**run.admin, **login},
             "notes": [*work.notes, *updated["notes"]],
             "problem": f"{work.problem} {updated['problem']}".strip(),
         }
@@ -138,18 +139,18 @@ class ActionModule(Action):
             problem = hide(str(error), request, [objects[0]["stringData"]])
             return {**updated, "problem": f"{problem} {updated['problem']}".strip()}
 
-    def _read_site(self, request: Mapping[str, Any], kit: CurrentKit) -> Site:
-        reader, hosts = SiteReader(self._templar, self._variables), []
+    def _read_run(self, request: Mapping[str, Any], kit: CurrentKit) -> Run:
+        reader, hosts = RunReader(self._templar, self._variables), []
         for name, node in request["nodes"].items():
             host = reader.read_host(name, Registered.INSPECTION.value)
             hosts.append(replace(host, variables={**host.variables, "vault_api_addr": node["url"]}))
-        settings = reader.read_settings(list(request["nodes"]))
+        settings = reader.read_variables(list(request["nodes"]))
         connection = {"url": hosts[0].configured_address}
         for name in ("ca_cert", "tls_server_name", "resolve"):
             if value := request.get(name, settings.get(f"vault_recovery_{name}")):
                 connection[name] = value
         connection = controller_connection(connection, environment=False)
-        return Site(settings, connection, ask, Display().display, kit.read, kit.write, hosts, hosts, is_in_kit=True)
+        return Run(settings, connection, ask, Display().display, kit.read, kit.write, hosts, hosts, is_in_kit=True)
 
     def _report(self) -> dict[str, Any]:
         prepared = to_plain(Registered.TAKEOVER.read(self._variables, "localhost"))

@@ -85,7 +85,7 @@ def read_kit(path: Path, cipher: VaultCipher | None, cluster_id: str | None = No
     return {"exists": True, "variables": resolve_files(variables, path)}
 
 
-def read_kit_without_secrets(path: Path, cluster_id: str) -> dict[str, Any]:
+def read_kit_without_secrets(path: Path, cluster_id: str | None = None) -> dict[str, Any]:
     """Return the variables of this cluster's kit, with None for each secret. Raises FileError."""
     open_kit(path, None, cluster_id)
     return dict(resolve_files(_read_public(path / PUBLIC_VARIABLES, defaultdict(lambda: None)), path))

@@ -10,12 +10,10 @@ DOCUMENTATION = r"""
 module: _vault_agent_step
 short_description: (Internal) Run a step of the installation of the snapshot agent
 description:
-  - This module is private to the role C(vault_snapshot) and the playbook C(protect_vault), and can change in any
-    release.
+  - This module is private to the roles of the agents and the playbook C(protect_vault), and can change in any release.
   - All hosts finish a step before the next begins. The first snapshot then has every host's login, and a standby site
     finds that snapshot.
   - The plan of the host has secrets, so it is not an option. C(protect_vault) sets C(__vault_protect_host_plan).
-    Otherwise, the plan follows from the variables of the role.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -39,6 +37,10 @@ options:
     type: str
     required: true
     choices: [check, grant, install, verify, roll_back]
+  role:
+    description: Role whose variables replace the plan.
+    type: str
+    choices: [vault_snapshot, vault_restore_test]
 """
 
 EXAMPLES = r"""

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_cronjob
-short_description: (Internal) Apply the snapshot CronJob, run one Job, and read its snapshot back
+short_description: (Internal) Write or apply the snapshot CronJob
 description:
-  - This module is private to the playbook C(protect_vault), and can change in any release.
-  - It also deletes the ConfigMaps of earlier revisions.
-  - Its plan has secrets, so it is in the variable C(__vault_protect_prepared), and not an option.
+  - This module is private to the role C(vault_snapshot) and the playbook C(protect_vault), and can change in any
+    release.
+  - The plan of C(protect_vault) has secrets, so it is in the variable C(__vault_protect_prepared), and not an option.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -26,11 +26,21 @@ attributes:
     support: none
   idempotent:
     support: full
+options:
+  step:
+    description:
+      - V(role) writes the manifest for the variables of the role.
+      - V(protect) writes that of the plan. It then writes the Secret, or else applies both, runs one Job, reads its
+        snapshot back, and deletes the ConfigMaps of earlier revisions.
+    type: str
+    required: true
+    choices: [role, protect]
 """
 
 EXAMPLES = r"""
 - name: Apply the CronJob
   custodes.security_dr._vault_cronjob:
+    step: protect
 """
 
 RETURN = r"""

@@ -37,7 +37,7 @@ options:
     choices: [prepare, prove]
   options:
     description:
-      - For V(prepare), the host names in C(nodes), C(agents) and C(testers), the variables from C(-e) in C(extra), and
+      - For V(prepare), the host names in C(nodes), C(agents) and C(testers), and
         in C(facts) the variable that has the result of M(custodes.security_dr.vault_protection_host_info).
         With two sites, C(sites) has the result of M(custodes.security_dr.vault_active_site).
       - For V(prove), the value of RV(proof).

@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.secrets import SECRETS, recall_password
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import Gap, list_gaps
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 
@@ -36,9 +37,9 @@ class CurrentKit:
     def __init__(self, templar: Templar, task_vars: Mapping[str, Any], directory: str = "") -> None:
         self._templar, self._variables = templar, task_vars
         enclosing = find_kit(task_vars["ansible_inventory_sources"])
-        chosen = directory or self._read_variable("vault_kit_directory") or enclosing or "vault-kit"
-        self.path = Path(controller_path(str(chosen)))
-        self._loss = runner.explain_loss(Path(str(chosen)).expanduser())
+        chosen = choose_directory(task_vars, directory)
+        self.path = Path(controller_path(chosen))
+        self._loss = runner.explain_loss(Path(chosen).expanduser())
         self.is_inside = enclosing is not None and enclosing.resolve() == self.path.resolve()
         self.fingerprint: dict[str, str] = {}
 

@@ -26,8 +26,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import INTERPRETER
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import restore_test_settings, sandbox_jobs
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import sandbox_jobs
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.jobs import describe_test_units
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sandbox_host import SandboxHost
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.saved_agent import SavedAgent
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import RestoreTestSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import without_verbosity
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
@@ -64,11 +68,13 @@ class Channel:
     limits: Sequence[str]
 
     @classmethod
-    def open(cls, execute: Execute, task_vars: Mapping[str, Any], name: str) -> Channel:
-        """Return the channel to an inventory host. Raises CustodesError."""
+    def open(
+        cls, execute: Execute, task_vars: Mapping[str, Any], name: str, kit: Mapping[str, Any] | None = None
+    ) -> Channel:
+        """Return the channel to an inventory host. `kit` is one that the run is not inside of. Raises CustodesError."""
         names = ("vault_snapshot_name", "vault_protect_agent", "vault_recovery_service", "vault_api_addr", *_LIMITS)
         variables = read_set(task_vars["hostvars"][name], names)
-        variables = {**variables.get("vault_protect_agent", {}).get("variables", {}), **variables}
+        variables = SavedAgent.from_kit(kit or variables).variables | variables
         sites = (task_vars["groups"].get(group, ()) for group in GROUPS.values())
         peers = next((site for site in sites if name in site), ())
         host = SandboxHost(
@@ -79,9 +85,8 @@ class Channel:
             service=variables.get("vault_recovery_service", ""),
             port=urlsplit(normalize_address(variables.get("vault_api_addr", ""))).port or 8200,
         )
-        if host.is_node:
-            variables[restore_test_settings.SERVER] = {}
-        return cls(execute, host, restore_test_settings.describe_units(variables, "").limits)
+        units = describe_test_units(RestoreTestSettings.read(Basis(variables)), is_on_node=host.is_node)
+        return cls(execute, host, units.limits)
 
     def run(self, job: str, options: Mapping[str, Any]) -> dict[str, Any]:
         """Return the result of a job. It is not masked. Raises RestoredNodeError."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import (
     Redactor,
     list_values,
@@ -16,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.redactio
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable, to_plain
 
-__all__ = ["hide", "list_login_secrets", "read_set", "to_plain"]
+__all__ = ["hide", "list_login_secrets", "read_set", "read_task_variables", "to_plain"]
 
 _DEFAULT_IF_EMPTY = ("vault_rpo", "vault_store", "vault_protect_vault", "vault_protect_test_on_nodes")
 """An INI inventory and -e have only "" for no value. For other variables, that text can turn a setting off."""
@@ -26,6 +27,12 @@ def read_set(variables: Mapping[str, Any], names: Iterable[str]) -> dict[str, An
     """Return those of these variables of a host that have a value."""
     values = {name: read_variable(variables, name) for name in names if name in variables}
     return {name: value for name, value in values.items() if not _is_unset(name, value)}
+
+
+def read_task_variables(templar: Templar, task_vars: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
+    """Like `read_set`. Unlike ``hostvars``, the variables of a task include those of the play and of the role."""
+    own = {name: task_vars[name] for name in names if name in task_vars}
+    return read_set(templar.template(own), own)
 
 
 def _is_unset(name: str, value: object) -> bool:

@@ -12,26 +12,24 @@ import subprocess
 import sys
 import tempfile
 import zipfile
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any, cast
+from typing import cast
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Objective
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.command_output import hide_in_output
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import Python, normalize_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import (
-    Options,
-    needs_optional_packages,
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import (
+    DEFAULT_LOCK,
+    PackageSettings,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import Packages
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
 
 _LOCKS = Path(__file__).parents[2] / "roles" / "vault_snapshot" / "files"
-_DEFAULT_LOCK = "requirements.lock"
 _PIP_OPTIONS = ("--quiet", "--disable-pip-version-check", "--no-input", "--retries=1", "--no-deps", "--require-hashes")
 
 
@@ -43,15 +41,15 @@ class Source:
     check_mode: bool
     warn: Callable[[str], object]
 
-    def plan(
-        self, variables: Mapping[str, Any], python: Python | None, stores: Sequence[Options], rpo: object = None
-    ) -> Packages:
-        """Return the part of a host's plan that installs the packages for these stores and this vault_rpo."""
-        needs_optional = any(map(needs_optional_packages, stores))
-        needs_log = Objective.read(rpo).log is not None
+    def plan(self, host: HostPlan, python: Python | None, settings: PackageSettings) -> Packages:
+        """Return the part of a host's plan that installs the packages for the rest of that plan."""
+        stores = host.list_stores()
+        if not stores:
+            return Packages()
+        needs_optional = any(store.needs_optional_packages for store in stores)
+        needs_log = bool(host.agent and host.agent.data_directory)
         with_pip = Packages(uses_pip=True, needs_optional=needs_optional, needs_log=needs_log)
-        has_own_list = variables.get("vault_snapshot_requirements", _DEFAULT_LOCK) != _DEFAULT_LOCK
-        if has_own_list or variables.get("vault_snapshot_wheels") or python is None:
+        if settings.requirements != DEFAULT_LOCK or settings.wheels or python is None:
             return with_pip
         missing = list_missing(python, needs_optional=needs_optional, needs_log=needs_log)
         if not missing:
@@ -70,7 +68,7 @@ class Source:
 
 def list_missing(python: Python, *, needs_optional: bool, needs_log: bool = False) -> list[str]:
     """Return a requirement with its hashes for each package that a host lacks in the locked version."""
-    locks = [_DEFAULT_LOCK, "optional.lock"] if needs_optional else [_DEFAULT_LOCK]
+    locks = [DEFAULT_LOCK, "optional.lock"] if needs_optional else [DEFAULT_LOCK]
     if needs_log:
         locks.append("log.lock")
     pins = {name: pin for lock in locks for name, *pin in _read_lock(_LOCKS / lock, python)}

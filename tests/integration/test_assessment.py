@@ -80,8 +80,8 @@ def test_playbook_writes_the_report_and_nothing_else(world, tmp_path):
 
 
 @pytest.mark.extra
-@pytest.mark.parametrize("is_inside", [True, False], ids=["in the kit", "beside the kit"])
-def test_playbook_finds_the_store_in_the_kit(world, tmp_path, is_inside):
+@pytest.mark.parametrize("place", ["in the kit", "beside the kit", "beside the locked kit"])
+def test_playbook_finds_the_store_in_the_kit(world, tmp_path, place):
     world.protected()
     cluster, kit = world.cluster, tmp_path / "vault-kit"
     admin = VaultClient(world.connection, cluster.root_token)
@@ -105,11 +105,18 @@ def test_playbook_finds_the_store_in_the_kit(world, tmp_path, is_inside):
     (tmp_path / "password").write_text("password")
     playbook = Playbook({"vault_assess_directory": str(tmp_path)}, tmp_path / "run", name="playbooks/assess_vault.yml")
 
-    if is_inside:
+    env = {"VAULT_ADDR": cluster.addresses[0], "VAULT_CACERT": str(cluster.ca_file), "VAULT_TOKEN": admin.token}
+    env["PWD"] = str(tmp_path)
+
+    if place == "in the kit":
         run = replace(playbook, env={"PWD": str(kit)}).run("-vvv", "-iinventory.yml", "--vault-pass-file=../password")
+    elif place == "beside the kit":
+        run = replace(playbook, env=env).run("-vvv", vault_kit_password="password")
     else:
-        env = {"VAULT_ADDR": cluster.addresses[0], "VAULT_CACERT": str(cluster.ca_file), "VAULT_TOKEN": admin.token}
-        run = replace(playbook, env={**env, "PWD": str(tmp_path)}).run("-vvv", vault_kit_password="password")
+        refused = replace(playbook, env=env).run()
+        assert (refused.rc, "Set vault_kit_password" in refused.flat_output) == (2, True), refused.output
+        env.update(AWS_ACCESS_KEY_ID=world.s3.access_key, AWS_SECRET_ACCESS_KEY=world.s3.secret_key)
+        run = replace(playbook, env=env).run("-vvv")
 
     assert run.rc == 0, run.output
     result = json.loads((tmp_path / "vault-assessment.json").read_text())

@@ -34,7 +34,7 @@ def test_an_invalid_value_does_not_stop_a_failover(tmp_path, is_failover, expect
 def test_an_installed_agent_leaves_its_directory_only_if_the_play_says_so(tmp_path, is_set):
     """The facts of the host are simulated. The role refuses the relative path if it would use it."""
     configs = {"snapshot": {"destinations": ["/var/backups/vault"]}}
-    facts = {"configs": configs, "timeout": "", "added_stores": [], "problems": ["the end of the test"]}
+    facts = {"configs": configs, "added_stores": [], "problems": ["the end of the test"]}
     variables = {"vault_store": "relative/path", "vault_api_addr": "https://127.0.0.1:8200"}
     variables["vault_snapshot_admin"] = {"token": "unused"}
     if is_set:

@@ -11,7 +11,8 @@ import re
 import subprocess
 import time
 import uuid
-from dataclasses import asdict, replace
+from copy import deepcopy
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -35,9 +36,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection im
     proof,
     takeover,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_login import AgentLogin
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import inspect_host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.jobs import (
+    AgentRenderer,
+    build_test_job,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.login import AgentLogin
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import (
     Host,
     find_nodes,
@@ -45,8 +49,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.no
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.removal import plan_removal
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import check_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle, auth
@@ -64,6 +69,7 @@ from lab.pki import write_private
 from lab.processes import wait_for
 from lab.receiver import Receiver
 from lab.restored import node_options
+from unit.protection.estate import carry, install
 
 
 def inspect(node, name=None, **variables):
@@ -99,7 +105,7 @@ class User:
             self.questions.append(question)
             return next(answers, None)
 
-        return Site(
+        return Run(
             {"vault_store": self.url, **settings},
             {"url": self.root.connection.url},
             ask,
@@ -114,33 +120,40 @@ class User:
         )
 
     def prepare(self, answers=(), token=None, changes=(), **options):
-        site = replace(self.describe(answers, **options), **dict(changes))
-        result = asdict(Preparation(site, connect(self.cluster, token or self.root.token)).run())
-        self.kit = self.kit if site.check_mode else result["controller"]["kit"]["variables"]
+        run = replace(self.describe(answers, **options), **dict(changes))
+        result = carry(Preparation(run, connect(self.cluster, token or self.root.token)).run())
+        self.kit = self.kit if run.check_mode else result["controller"]["kit"]["variables"]
         return result
 
     def take_over(self, key=()):
         """Plan without a token, and without the user's variables."""
         connection = {"url": self.root.connection.url, "ca_cert": str(self.cluster.ca_file), "proxies": {}}
-        site = replace(self.describe(), settings={}, admin=connection, is_in_kit=True)
-        work = takeover.plan_takeover(site, self.kit, dict(key), {})
+        run = replace(self.describe(), variables={}, admin=connection, is_in_kit=True)
+        work = takeover.plan_takeover(run, self.kit, dict(key), {})
         assert self.questions == []
         self.kit = work.kit["variables"]
         return work
 
     def install(self, plan, secret_id="own"):
         """Simulate the installation of the agent, and return its job."""
-        agent = Agent(self.host.name, plan["snapshot"], self.host.facts, planned_at=plan["planned_at"])
-        job = agent.build_job("role", secret_id, checks_login=False, is_requested=False)
-        facts = {"configs": {"snapshot": job["config"], "restore-test": {}}, "credentials": job["credentials"]}
+        job = self.render(self.host.name, plan).build_job("role", secret_id, checks_login=False, is_requested=False)
+        facts = deepcopy({**self.host.facts, "credentials": {}})
+        install(facts, "snapshot", job, "custodes-snapshot")
         facts["added_stores"] = json.loads(plan["files"][ADDED_STORES])["stores"]
-        self.host = Host(self.host.name, {}, {**self.host.facts, **facts})
+        self.host = Host(self.host.name, {}, facts)
         return job
 
-    def grant(self, name, variables):
+    def render(self, name, plan, **changes):
+        agent = HostPlan.from_dict(plan).agent
+        return AgentRenderer(replace(agent, settings=replace(agent.settings, **changes)), name, self.host.facts)
+
+    def open_login(self, name, plan, **changes):
+        renderer = self.render(name, plan, **changes)
+        return AgentLogin(renderer.access, {**renderer.agent.settings.admin, "token": self.root.token})
+
+    def grant(self, name, plan, **changes):
         """Return a new secret ID for this host, as its installation would leave it."""
-        admin = {**variables["vault_snapshot_admin"], "token": self.root.token}
-        login = AgentLogin(Agent(name, variables, self.host.facts).access, admin)
+        login = self.open_login(name, plan, **changes)
         secret_id = login.grant(write=True).secret_id
         login.settle(secret_id, is_installed=True)
         return secret_id
@@ -292,10 +305,10 @@ def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user
     sites["records"] = {name: None, "b": {**record, "service": "own"}}
     second = SecondSite(sites, {name: user.host, "b": standby}, {})
     result = user.protect(second=second, vault_failover_command="move-dns")
-    first, other = (result["hosts"][host]["snapshot"] for host in (name, "b"))
-    assert {key for key in first if first[key] != other[key]} == {"vault_api_addr", "vault_snapshot_vault"}
+    first, other = (result["hosts"][host]["agent"]["settings"] for host in (name, "b"))
+    assert {key for key in first if first[key] != other[key]} == {"vault"}
     assert (
-        other["vault_snapshot_vault"]["url"]
+        other["vault"]["url"]
         == result["controller"]["kit"]["hosts"]["b"]["vault_api_addr"]
         == standby.configured_address
     )
@@ -303,7 +316,7 @@ def test_a_stopped_second_site_gets_the_agent_and_the_kit_gets_the_failover(user
     assert [host for host, work in result["hosts"].items() if work["site_record"]] == [name]
     assert user.protect(second=second)["controller"]["kit"]["variables"]["vault_failover_command"] == "move-dns"
     local = user.protect(second=second, vault_store="/mnt/backups")["hosts"]
-    assert [local[host]["snapshot"]["vault_snapshot_verify"] for host in (name, "b")] == [True, False]
+    assert [local[host]["agent"]["settings"]["verify"] for host in (name, "b")] == [True, False]
 
     def list_granted():
         paths = [f"sys/{path}" for path in ("step-down", "storage/raft/demote", "storage/raft/snapshot")]
@@ -598,11 +611,10 @@ def test_a_kit_that_cannot_be_written_leaves_no_secret_id(user, monkeypatch):
 
 
 def test_an_agent_keeps_one_secret_id_after_a_failed_run_and_a_reinstallation(user):
-    variables = user.protect()["hosts"][user.host.name]["snapshot"]
-    admin = {**variables["vault_snapshot_admin"], "token": user.root.token}
+    plan = user.protect()["hosts"][user.host.name]
 
     def grant(host):
-        login = AgentLogin(Agent(host, variables, user.host.facts).access, admin)
+        login = user.open_login(host, plan)
         return login, login.grant(write=True).secret_id
 
     (login, failed), (_other_login, other) = grant("a"), grant("b")
@@ -623,7 +635,7 @@ def test_each_takeover_gives_a_blank_host_the_same_agent_and_the_spare_login_sur
         user.host = replace(blank, name=name)
         work = user.take_over()
         assert (work.problem, list(work.kit["hosts"]), user.kit) == ("", [name], kit)
-        job = user.install(asdict(work.hosts[name]))
+        job = user.install(carry(work.hosts[name]))
         assert {key for key, value in job["config"].items() if value != original["config"][key]} == {
             "vault",
             "heartbeat",
@@ -633,9 +645,9 @@ def test_each_takeover_gives_a_blank_host_the_same_agent_and_the_spare_login_sur
         assert read_peers(user.log_in({**job["config"]["vault"], "secret_id": job["credentials"][SPARE_SECRET_ID]}))
 
         plan = user.protect(vault_store=None, changes={"is_in_kit": True})["hosts"][name]
-        job = user.install(plan, user.grant(name, plan["snapshot"]))
+        job = user.install(plan, user.grant(name, plan))
         assert (SPARE_SECRET_ID in job["credentials"], user.kit) == (False, kit)
-        assert user.install(asdict(user.take_over().hosts[name])) == job
+        assert user.install(carry(user.take_over().hosts[name])) == job
 
 
 def test_an_agent_gets_and_keeps_the_client_certificate_of_its_host(user):
@@ -652,8 +664,8 @@ def test_a_takeover_names_what_the_kit_lacks_and_never_stores_the_writing_key(us
     assert takeover.list_gaps(kit) == [takeover.Gap.WRITING_KEY]
     refused = user.take_over()
     assert (refused.hosts, refused.problem, user.kit) == ({}, takeover.Gap.WRITING_KEY.value, kit)
-    agent = user.take_over(user.credentials).hosts[user.host.name].snapshot
-    assert user.credentials["secret_key"] in agent["vault_snapshot_credentials"].values()
+    agent = user.take_over(user.credentials).hosts[user.host.name].agent.settings
+    assert user.credentials["secret_key"] in agent.credentials.values()
     assert user.credentials["secret_key"] not in json.dumps(user.kit)
 
     del user.kit["vault_protect_spare_auth"]
@@ -665,8 +677,8 @@ def test_a_takeover_names_what_the_kit_lacks_and_never_stores_the_writing_key(us
 
 def test_only_the_secret_id_of_a_removed_node_is_destroyed(user):
     plan = user.protect()["hosts"][user.host.name]
-    removed, renamed = (user.grant(name, plan["snapshot"]) for name in ("removed", "earlier-name"))
-    separate = user.grant("backup-host", {**plan["snapshot"], "vault_snapshot_only_on_leader": False})
+    removed, renamed = (user.grant(name, plan) for name in ("removed", "earlier-name"))
+    separate = user.grant("backup-host", plan, only_on_leader=False)
     user.install(plan, renamed)
 
     smallest = create_token(user, access.format_rules({**access.ADMINISTRATOR, "custodes/*": "create read update"}))
@@ -716,10 +728,8 @@ def test_a_heartbeat_url_is_tested_and_its_absence_is_named(user):
         user.heartbeats = [f"{receiver.http}/wrong", f"{receiver.http}/right"]
         result = user.protect()
         assert len(receiver.arrived("right")) == 1
-    agent = result["hosts"][user.host.name]["snapshot"]
-    assert (
-        agent["vault_snapshot_credentials"][agent["vault_snapshot_heartbeat"]["url_credential"]] == user.heartbeats[1]
-    )
+    agent = result["hosts"][user.host.name]["agent"]["settings"]
+    assert agent["credentials"][agent["heartbeat"]["url_credential"]] == user.heartbeats[1]
     assert any("404" in line for line in user.said)
     assert not any("Nobody is notified" in note for note in result["controller"]["notes"])
 
@@ -743,7 +753,7 @@ def test_the_kit_can_have_its_own_key(user):
 def test_an_empty_answer_copies_no_credentials_of_the_controller(user):
     result = user.prepare(["kit", "kit", ""])
     assert user.credentials["secret_key"] not in json.dumps(result)
-    assert result["hosts"][user.host.name]["snapshot"]["vault_snapshot_credentials"] == {}
+    assert result["hosts"][user.host.name]["agent"]["settings"]["credentials"] == {}
 
 
 @pytest.mark.extra
@@ -829,16 +839,15 @@ def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
     )
     assert user.take_over().hosts[user.host.name].restore_test is None
     on_node = user.protect()["hosts"][user.host.name]["restore_test"]
-    on_node["vault_restore_test_server"]["logins_since"] = None
-    assert user.take_over().hosts[user.host.name].restore_test == on_node
+    on_node["server"]["logins_since"] = None
+    assert carry(user.take_over().hosts[user.host.name].restore_test) == on_node
     tester = Host("tester", {}, {**user.host.facts, "has_program": True})
     result = user.protect(testers=[tester], answers=options["seal_credentials"].values())
     user.back_up(result, tmp_path)
-    values = {
-        key.removeprefix("vault_restore_test_"): one for key, one in result["hosts"]["tester"]["restore_test"].items()
-    }
+    job = build_test_job(HostPlan.from_dict(result["hosts"]["tester"]).restore_test, "")
+    values = {**job["config"], "metrics_file": None}
     (tmp_path / "credentials").mkdir()
-    for name, secret in values.pop("credentials").items():
+    for name, secret in job["credentials"].items():
         write_private(tmp_path / "credentials" / name, secret.encode())
         assert name.startswith("restore-")
         assert secret not in json.dumps(values)

@@ -13,7 +13,6 @@ from pathlib import Path
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Deployed
 from tools.checkout import ROOT
 
 pytestmark = pytest.mark.extra
@@ -23,7 +22,10 @@ pytestmark = pytest.mark.extra
 def test_cronjob_follows_the_objective_and_keeps_what_is_installed(tmp_path: Path, overridden: bool) -> None:
     old = {"url": "s3://backups/old", "retention": {"max_age_days": 400, "min_count": 7}}
     manifest = tmp_path / "cronjob.yml"
-    manifest.write_text(f"snapshot.json: |\n  {json.dumps({'destinations': [old]})}\nactiveDeadlineSeconds: 99999\n")
+    config = {"data": {"snapshot.json": json.dumps({"destinations": [old]})}}
+    manifest.write_text(
+        yaml.safe_dump_all([config, {"spec": {"jobTemplate": {"spec": {"activeDeadlineSeconds": 99999}}}}])
+    )
     role = {"name": "custodes.security_dr.vault_snapshot", "tasks_from": "kubernetes.yml", "public": True}
     tasks = [{"include_role": role}] * 2
     variables = {
@@ -53,7 +55,7 @@ def test_cronjob_follows_the_objective_and_keeps_what_is_installed(tmp_path: Pat
     spec = list(yaml.safe_load_all(manifest.read_text()))[-1]["spec"]
     assert (spec["schedule"], spec["timeZone"]) == ("*/15 * * * *", "Etc/UTC")
     assert spec["jobTemplate"]["spec"]["activeDeadlineSeconds"] == 99999
-    config = Deployed.from_text(manifest.read_text()).config
+    config = json.loads(list(yaml.safe_load_all(manifest.read_text()))[-2]["data"]["snapshot.json"])
     assert (config["rpo"], config["read_back_every"]) == (1800, 96)
     assert config["destinations"][0]["retention"] == old["retention"]
     assert config["destinations"][1]["retention"]["hourly"] == 72

@@ -10,7 +10,8 @@ import re
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import job as pod_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import IMAGE
 from lab.binaries import OPENBAO, binary, identify
 from lab.lab import Lab
 from lab.playbook import Playbook
@@ -21,7 +22,7 @@ from .test_applied_resources import count_changes, log_in
 
 @pytest.fixture(scope="module", autouse=True)
 def _image(kubernetes):
-    kubernetes.node.import_official_python(pod_job.IMAGE)
+    kubernetes.node.import_official_python(IMAGE)
 
 
 def test_takes_over_files_that_were_applied_by_hand_and_removes_them(kubernetes, namespace, tmp_path):
@@ -44,7 +45,8 @@ def test_takes_over_files_that_were_applied_by_hand_and_removes_them(kubernetes,
         playbook = Playbook(variables, tmp_path / "run", None, "playbooks/protect_vault.yml", environment)
         manifest, secret = playbook.cwd / "vault-cronjob.yml", playbook.cwd / "vault-cronjob-secret.json"
         others = list_objects()
-        assert count_changes(playbook.run(vault_rpo="48h", vault_snapshot_kubernetes_pull_policy="Never"))
+        choices = {"vault_snapshot_kubernetes_pull_policy": "Never", "vault_snapshot_kubernetes_deadline": "15m"}
+        assert count_changes(playbook.run(vault_rpo="48h", **choices))
         assert list_objects() == others
         pods.kubectl("apply", "-f", str(secret), "-f", str(manifest))
         by_hand = list_objects()
@@ -56,9 +58,10 @@ def test_takes_over_files_that_were_applied_by_hand_and_removes_them(kubernetes,
         assert "has read it back" in applied.output
         assert keep_before in manifest.read_text()
         assert "imagePullPolicy: Never" in pods.kubectl("get", "cronjobs", "--output=yaml")
+        assert "activeDeadlineSeconds: 900" in pods.kubectl("get", "cronjobs", "--output=yaml")
         assert not secret.exists()
         assert len(by_hand - list_objects()) == 1, "the ConfigMap of the first revision"
-        checked = playbook.run("--check", vault_rpo="49h")
+        checked = playbook.run("--check")
         assert not count_changes(checked), checked.output
 
         cluster = pods.status("vault-0")["cluster_name"]
@@ -79,7 +82,7 @@ def test_takes_over_files_that_were_applied_by_hand_and_removes_them(kubernetes,
 def test_a_job_without_a_snapshot_gives_its_reason(kubernetes, namespace, monkeypatch, container, pod, reason):
     monkeypatch.setenv("PATH", kubernetes.environment["PATH"])
     monkeypatch.setattr(pod_job, "_WARNING_SECONDS", 4)
-    container = {"name": "custodes", "image": pod_job.IMAGE, "imagePullPolicy": "Never", **container}
+    container = {"name": "custodes", "image": IMAGE, "imagePullPolicy": "Never", **container}
     volumes = [{"name": "ca", "configMap": {"name": "missing"}}]
     pod = {"restartPolicy": "Never", "containers": [container], "volumes": volumes, **pod}
     spec = {"schedule": "@yearly", "suspend": True, "jobTemplate": {"spec": {"template": {"spec": pod}}}}

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pod_job import IMAGE
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import IMAGE
 from lab.binaries import OPENBAO, binary, identify
 from lab.lab import Lab
 from lab.playbook import Playbook

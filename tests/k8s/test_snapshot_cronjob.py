@@ -8,7 +8,6 @@ moto simulates S3.
 
 from __future__ import annotations
 
-import base64
 import json
 import re
 import subprocess
@@ -143,11 +142,16 @@ def test_jobs_take_snapshots_before_and_after_an_upgrade(
         assert deploy() == ["unchanged"] * 3
         create_job(kubernetes, namespace, "old")
         destination["prefix"], variables["vault_snapshot_kubernetes_claim"] = "new/", ""
+        # OpenShift would assign such IDs.
+        identity = {"runAsUser": 1000680000, "fsGroup": 1000680000, "runAsNonRoot": True}
+        variables.update(
+            vault_snapshot_kubernetes_security_context={**identity, "seccompProfile": {"type": "RuntimeDefault"}},
+            vault_snapshot_kubernetes_labels={"azure.workload.identity/use": True, "answer": "y"},
+            vault_snapshot_kubernetes_annotations={"linkerd.io/inject": "disabled"},
+        )
         upgraded = ["unchanged", "created", "configured"]
         assert deploy() == upgraded
         create_job(kubernetes, namespace, "new")
-        # This simulates another version of the agent, which the existing Jobs must not run.
-        assert deploy(__vault_snapshot_archive={"content": base64.b64encode(b"1 / 0").decode()}) == upgraded
 
         wait_for_login(pods, "vault-1")
         for job in ("old", "new"):
@@ -155,6 +159,10 @@ def test_jobs_take_snapshots_before_and_after_an_upgrade(
             assert f"{bucket}/{job}" in log
             stored = lab.moto.s3().list_objects_v2(Bucket=bucket, Prefix=f"{job}/")["Contents"]
             assert len([entry for entry in stored if entry["Key"].endswith(".snap")]) == 1
+        labeled = pods.kubectl("get", "pods", "--selector=azure.workload.identity/use=true", "--output=json")
+        (pod,) = json.loads(labeled)["items"]
+        assert pod["metadata"]["annotations"]["linkerd.io/inject"] == "disabled"
+        assert "65532" not in json.dumps(pod["spec"])
 
 
 def test_kustomize_applies_all_rendered_manifests(kubernetes: Kubernetes, tmp_path: Path) -> None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import SETTINGS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
 from tools.checkout import ROOT
 
@@ -21,7 +20,8 @@ def load(name):
 
 def test_an_action_ignores_it_but_keeps_a_value_that_turns_a_setting_off(empty):
     kept = {"vault_snapshot_recovery_role": "", "vault_snapshot_heartbeat": {}, "vault_protect_prove_again": False}
-    assert read_set({"vault_rpo": empty, "vault_protect_test_on_nodes": empty, **kept}, SETTINGS) == kept
+    given = {"vault_rpo": empty, "vault_protect_test_on_nodes": empty, **kept}
+    assert read_set(given, given) == kept
 
 
 def test_the_assessment_gets_its_defaults(empty):

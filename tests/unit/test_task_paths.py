@@ -53,22 +53,12 @@ REVIEWED_PATHS = {
         "__vault_escrow_directory.path",
         "__vault_protect_state.path",
         "__vault_server_unpack.path",
-        "__vault_snapshot_build_directory.path",
     ),
     "The host is new, and safe_directory has given the directory to root.": ("__rebuild_plugin.dest",),
     "tempfile creates an unpredictable name exclusively.": ("dr_drill_host_detection_directory",),
-    "The operator chose the path on the controller.": (
-        "__vault_protect_prepared.cronjob.secret_file",
-        "monitoring_rules_kubernetes_manifest",
-        "vault_snapshot_kubernetes_manifest",
-    ),
+    "The operator chose the path on the controller.": ("monitoring_rules_kubernetes_manifest",),
 }
 """Beginnings of paths, by the reason why Ansible's modules may use them."""
-
-REVIEWED_LOOPS = {
-    "roles/vault_snapshot/tasks/objective.yml": "The files are in /etc, or the operator chose the path.",
-}
-"""Files with a task that takes its path from a loop."""
 
 CHECKED_FILES = tuple(f"roles/monitoring_rules/tasks/{name}.yml" for name in ("configure", "dashboard", "rollback"))
 """Files that write to a service's directory after safe_file_info has refused links."""
@@ -93,10 +83,8 @@ def load_tasks() -> list[tuple[str, Task]]:
     ]
 
 
-def is_reviewed(file: str, path: str) -> bool:
+def is_reviewed(path: str) -> bool:
     start = re.sub(r"^{{\s*", "", path)
-    if re.match(r"item\b", start):
-        return file in REVIEWED_LOOPS
     return any(
         re.match(rf"{re.escape(name)}(?<!\w)|{re.escape(name)}\b", start)
         for names in REVIEWED_PATHS.values()
@@ -121,7 +109,7 @@ def find_problems(file: str, task: Task) -> Iterator[str]:
         if options.get("recurse") or options.get("follow"):
             yield "recurses or follows links"
         for name in (*PATH_OPTIONS[module], *(["src"] if options.get("remote_src") else [])):
-            if name in options and not is_reviewed(file, options[name]):
+            if name in options and not is_reviewed(options[name]):
                 yield f"uses an unreviewed path: {options[name]}"
         if module == "unarchive" and options["dest"].endswith(".path }}"):
             yield "lets an archive set the owner and mode of a temporary directory"

@@ -74,7 +74,7 @@ class Deployment:
             desired = DesiredState("restore-test", AGENT, environment.INTERPRETER, *files)
             service = Service(desired, self.run, self.root, check_mode=self.check_mode)
             service.build_agent = build_agent
-            self._install_restore_test(service, test)
+            self._install_restore_test(service, test, verify=job.get("runs_test", False))
 
     def has_secret_id(self, job: Job) -> bool:
         """Return whether the host holds the secret ID of the job, even if a later step has failed."""
@@ -134,7 +134,7 @@ class Deployment:
             self.changes.append(path)
             self.diff.append(build_diff(path, file.before, file.after))
 
-    def _install_restore_test(self, service: Service, test: RestoreTestJob) -> None:
+    def _install_restore_test(self, service: Service, test: RestoreTestJob, *, verify: bool) -> None:
         if not test["is_wanted"]:
             self._add(service.uninstall(purge=True))
             return
@@ -145,7 +145,7 @@ class Deployment:
         if self.sandbox_obstacle:
             return
         if is_prepared:
-            outcome = service.install(verify=False)
+            outcome = service.install(verify=verify)
             self._add(outcome)
             self.has_changed_test = bool(outcome.changes)
         else:

@@ -22,6 +22,7 @@ import tokenize
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from types import ModuleType
@@ -144,13 +145,15 @@ def build(interpreter: str, read: FileReader = read_package_file, *, compiled: b
     return _pack(files, shebang)
 
 
-def build_for_pod(interpreter: str) -> bytes:
+def build_for_pod(interpreter: str, read: FileReader = read_package_file) -> bytes:
     """Build a compressed executable file that has only the snapshot command. Raises FileError, like build().
 
     `kubectl apply` copies a ConfigMap into an annotation, which is limited to 256 KiB. Compressing the sources as one
     nested archive saves a quarter of the size, compared to compressing each file.
     """
-    sources = {path: _shorten_docstrings(code) for path, code in _package_sources(_read_for_pod, pod).items()}
+    sources = {
+        path: _shorten_docstrings(code) for path, code in _package_sources(partial(_read_for_pod, read), pod).items()
+    }
     # zipimport cannot read LZMA, so the launcher stays uncompressed.
     launcher = _pack({"__main__.py": _POD_MAIN.encode()}, _make_shebang(interpreter))
     # A Python that was built from source may lack LZMA. The agent then leaves less room for its configuration.
@@ -165,11 +168,11 @@ def pack_pod_libraries(files: Mapping[str, bytes]) -> dict[str, bytes]:
     return {f"part-{number:02}": packed[start : start + _PART_BYTES] for number, start in enumerate(starts)}
 
 
-def _read_for_pod(path: str) -> bytes:
+def _read_for_pod(read: FileReader, path: str) -> bytes:
     """A pod archives no Raft log, and has no room for that code."""
     if path.startswith(("raft_log/", "backup/log_", "catalog/log_", "catalog/roll_forward.py")):
         raise FileNotFoundError(path)
-    return read_package_file(path)
+    return read(path)
 
 
 def build_library(read: FileReader, entry: ModuleType) -> bytes:

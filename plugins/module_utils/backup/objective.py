@@ -17,12 +17,12 @@ from ..base.durations import SECONDS, parse_duration
 from ..base.errors import ConfigError, CustodesError
 from ..base.settings import read_duration
 from ..base.untrusted import load_object_at
+from ..stores.identity import identify
 from ..stores.options import parse_stores
 from .schedule import DAY, HOUR, MIN_RPO, get_interval
 
 Options = Mapping[str, Any]
 
-_PLACE = ("type", "path", "bucket", "container", "prefix", "endpoint_url")
 _MIN_LOG_RPO = 5
 """Within the objective, the agent must notice an entry and upload it."""
 _RPO_BESIDE_LOG = 1800.0
@@ -116,7 +116,7 @@ class Deployed:
 
     def find(self, destination: Options) -> Options | None:
         """Return the retention for the same store. It is empty if the agent keeps everything, and None if unknown."""
-        same = (one for one in self.destinations if _get_place(one) == _get_place(destination))
+        same = (one for one in self.destinations if identify(one) == identify(destination))
         return next((one.get("retention") or {} for one in same), None)
 
 
@@ -194,10 +194,6 @@ def _get_limit(value: object) -> float:
     with suppress(ValueError):
         return parse_duration(value) or math.inf
     return math.inf
-
-
-def _get_place(destination: Options) -> list[str]:
-    return [str(destination.get(name) or "").strip("/") for name in _PLACE]
 
 
 def _add_retention(destination: Options, default: Options, own: Deployed, peers: Sequence[Deployed]) -> Options:

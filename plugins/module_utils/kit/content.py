@@ -235,6 +235,9 @@ class Content:
 
     def _convert(self, name: str, value: Any) -> Any:
         """Return a variable or an option as the kit stores it."""
+        if name == "vault_protect_agent":
+            # Its paths belong to the agent's machine, and the keys of its labels are the user's text.
+            return _sort_keys(value)
         if value and _FORBIDDEN.fullmatch(name):
             raise ConfigError(
                 f"Cannot write the recovery kit: it must hold no token, key share or seal key, but {name} is set. "
@@ -338,6 +341,12 @@ def correct_host(known: Mapping[str, Any], reported: Mapping[str, Any]) -> dict[
         if known.get(name, generated) != generated:
             corrected[name] = known[name]
     return corrected
+
+
+def _sort_keys(value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return {key: _sort_keys(value[key]) for key in sorted(value)}
+    return [_sort_keys(item) for item in value] if isinstance(value, list) else value
 
 
 def _format_file(comment: str, variables: Mapping[str, Any]) -> str:

@@ -12,6 +12,7 @@ from ..base.redaction import hide_url
 from ..node.saved_server import get_program_entry
 from ..pki.own_pki import list_sign_paths
 from ..stores.credentials import has_credentials
+from ..stores.spec import StoreSpec
 from .content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
 from .namespace import SavedNamespace
 from .servers import SavedServers
@@ -128,7 +129,7 @@ _NODE_ADDRESSES = "Add `-e vault_recovery_nodes=https://NODE:8200,https://NODE:8
 def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace | None = None) -> str:
     """Return the page. It is not encrypted, so it has no credential."""
     request, pods = content.request, content.variables.get("vault_recovery_kubernetes")
-    has_optional = any(store["type"] in ("gcs", "azure") or "age_recipients" in store for store in content.stores)
+    has_optional = any(StoreSpec(store).needs_optional_packages for store in content.stores)
     programs = " and ".join(sorted({f"{one['product']} {one['version']}" for one in saved.servers.values()}))
     of_hosts = _BLANK_ADDRESSES if saved.servers else _HOST_ADDRESSES
     onto_hosts = _ONTO_BLANK_HOSTS.format(programs=programs) if saved.servers else _ONTO_NODES

@@ -16,6 +16,7 @@ from ..base.secret_values import clean_secrets
 from ..catalog.copies import isolate_store
 from ..stores import open_store
 from ..stores.credentials import CREDENTIALS, QUESTIONS, drop_credentials, has_credentials, is_refusal
+from ..stores.identity import has_same_bucket, identify
 from ..stores.options import OPTIONS
 
 Options = dict[str, Any]
@@ -66,7 +67,7 @@ class StoreAccess:
     def _complete(self, given: Options, in_kit: Sequence[Options]) -> Options:
         """Return a store of vault_store with the options that the kit has for its bucket."""
         given = drop_backup_options(given)
-        known = next((store for store in in_kit if _is_same_bucket(given, store)), None)
+        known = next((store for store in in_kit if has_same_bucket(given, store)), None)
         if known is None:
             # It may be a copy of the kit's store, such as a directory of the nodes. The key never leaves this host.
             return next(({"log_key": store["log_key"], **given} for store in in_kit if store.get("log_key")), given)
@@ -88,7 +89,7 @@ class StoreAccess:
         old_key = _identify_key(store)
         if old_key in self._replacements:
             store = _with_key(store, self._replacements[old_key])
-        exported = self._find_exported_key(store)
+        exported = find_exported_key(store, self.environ)
         has_alternative = self.is_required or exported is not None
         if not has_credentials(store) or not has_alternative:
             return store
@@ -114,13 +115,6 @@ class StoreAccess:
         while self.is_required and (typed := self._ask_key(store)):
             yield typed
 
-    def _find_exported_key(self, store: Options) -> Options | None:
-        if store.get("type") == "azure":
-            keys = ({option: self.environ[name]} for name, option in _AZURE_VARIABLES.items() if self.environ.get(name))
-            return next(keys, None)
-        names = _SDK_VARIABLES.get(store.get("type", ""), ())
-        return {} if any(map(self.environ.get, names)) else None
-
     def _ask_key(self, store: Options) -> Options:
         key = {}
         bucket = store.get("bucket") or store.get("container")
@@ -131,16 +125,17 @@ class StoreAccess:
         return clean_secrets(key)
 
 
-def _is_same_bucket(given: Options, known: Options) -> bool:
-    """Credentials never go to another server than their own."""
-    has_same_server = given.get("endpoint_url") in (None, known.get("endpoint_url"))
-    return has_same_server and all(
-        given.get(name) == known.get(name) for name in ("type", "bucket", "container", "path")
-    )
+def find_exported_key(store: Mapping[str, Any], environ: Mapping[str, str]) -> Options | None:
+    """Return the options with which a store uses the key in the environment, or None if that has no key."""
+    if store.get("type") == "azure":
+        keys = ({option: environ[name]} for name, option in _AZURE_VARIABLES.items() if environ.get(name))
+        return next(keys, None)
+    names = _SDK_VARIABLES.get(store.get("type", ""), ())
+    return {} if any(map(environ.get, names)) else None
 
 
 def _identify_key(store: Options) -> tuple[object, ...]:
-    return tuple(store.get(name) for name in ("type", "endpoint_url", "profile", *CREDENTIALS))
+    return identify(store).server, *map(store.get, ("type", "profile", *CREDENTIALS))
 
 
 def _get_key(store: Options) -> Options:

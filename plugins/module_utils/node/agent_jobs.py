@@ -56,6 +56,7 @@ class Job(TypedDict, total=False):
         wheels: path of a ZIP file with the missing packages.
         files: the content of public files, by their path.
         site_record: the fields of the site record, for a host that has none.
+        runs_test: run the restore test after a change of it.
     """
 
     python: str
@@ -64,6 +65,7 @@ class Job(TypedDict, total=False):
     site_record: SiteRecord
     snapshot: SnapshotJob
     restore_test: RestoreTestJob
+    runs_test: bool
 
 
 class FirstRuns(TypedDict, total=False):

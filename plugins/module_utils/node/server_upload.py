@@ -16,9 +16,8 @@ from ..base.errors import FileError, ServiceError
 from ..base.files import read_json
 from ..base.text import shorten_output
 from ..base.untrusted import load_json
+from ..stores.identity import identify
 from .agent_units import AGENT
-
-_LOCATION = ("type", "endpoint_url", "bucket", "container", "prefix")
 
 
 def identify_buckets(agent_name: str) -> str:
@@ -26,7 +25,7 @@ def identify_buckets(agent_name: str) -> str:
     with suppress(FileNotFoundError, FileError):
         stores = read_json(_locate_config(agent_name)).get("destinations", [])
         if all(isinstance(store, dict) and store.get("type", "filesystem") != "filesystem" for store in stores):
-            locations = [[store.get(name) for name in _LOCATION] for store in stores]
+            locations = [identify(store) for store in stores]
             return hashlib.sha256(json.dumps(locations).encode()).hexdigest()
     return ""
 

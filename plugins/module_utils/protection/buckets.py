@@ -13,10 +13,11 @@ from typing import Any, cast
 from ..base.errors import ProtectionError, RefusedError, S3Error, StoreError
 from ..stores import open_store
 from ..stores.credentials import has_credentials
+from ..stores.identity import identify
 from ..stores.regions import is_aws
 from ..stores.s3_encryption import is_chosen, list_choices, open_for_tests, read_default_key, try_upload
 from ..stores.sdk import SdkStore
-from .storage import Options, get_label
+from .declaration import Options
 
 _OF_THE_CONTROLLER = ("profile", "ca_cert", "age_identity", "log_key")
 _READ_ACTIONS = ("s3:ListBucket", "s3:ListBucketVersions", "s3:GetObject", "s3:GetObjectVersion", "kms:Decrypt")
@@ -45,8 +46,8 @@ def prepare_bucket(store: Options, seal_key: str, installed: Sequence[Options], 
     open_store(store)
     if seal_key and _get_key_id(str(store.get("kms_key_id"))) == _get_key_id(seal_key):
         raise ProtectionError(
-            f"The kms_key_id of {get_label(store)} is Vault's seal key, so a loss of that key would also destroy the "
-            "escrow snapshots. Set another key."
+            f"The kms_key_id of {identify(store).label} is Vault's seal key, so a loss of that key would also destroy "
+            "the escrow snapshots. Set another key."
         )
     region, default_key = _read_settings(store)
     if region and not installed and _needs_region(store, region):
@@ -132,7 +133,7 @@ def _describe_fallback(store: Options, default_key: str | None, may_be_seal_key:
     """Return why the snapshots do not use the default key of their bucket, or ""."""
     if store["server_side_encryption"] != "AES256" or default_key == "":
         return ""
-    start = f"WARNING: The snapshots in {get_label(store)} are encrypted with AES256"
+    start = f"WARNING: The snapshots in {identify(store).label} are encrypted with AES256"
     advice = "add server_side_encryption=aws:kms and kms_key_id to vault_store"
     if default_key is None:
         return f"{start}, because the bucket's default encryption cannot be read. To use a KMS key, {advice}."
@@ -153,7 +154,7 @@ def _show_policy(store: Options, default_key: str, say: Callable[[str], None]) -
         return
     uses_default = store.get("server_side_encryption", "none") == "none"
     options = {"kms_key_id": default_key, **store} if uses_default else store
-    say(f"The agent needs this IAM policy for {get_label(store)}:\n{format_iam_policy(options)}\n{_OTHER_ACCOUNT}")
+    say(f"The agent needs this IAM policy for {identify(store).label}:\n{format_iam_policy(options)}\n{_OTHER_ACCOUNT}")
     reading = format_iam_policy(options, only_reads=True)
     say(f"A key for the kit (vault_kit_store_credentials) needs only this:\n{reading}")
 

@@ -11,10 +11,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ..backup.objective import Objective
 from ..base.errors import CustodesError
 from ..base.files import new_file
 from ..base.paths import make_directory
+from ..base.secret_values import clean_secrets
+from ..kit.store_access import find_exported_key
+from ..stores.credentials import CREDENTIALS
+from ..stores.spec import StoreSpec
 from ..vault import auth
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
@@ -22,10 +25,10 @@ from ..vault.environment import read_option
 from ..vault.health import read_health
 from ..vault.own_objects import RECOVERY, SNAPSHOT
 from ..vault.products import read_variable
-from . import agents, storage
+from . import storage
+from .declaration import Options
 from .nodes import Host
 from .observation import LOGINS
-from .storage import Options
 
 KIT_CONNECTION = "vault_secrets_vault"
 """Every kit has the address and the CA of its cluster in this variable."""
@@ -82,22 +85,51 @@ def _choose_login(given: Options, kit: Mapping[str, Any], environ: Mapping[str, 
 
 def read_agents(hosts: Sequence[Host], directory: Path | None) -> Backup:
     """Return the backup of the installed agents. Copy the CA files of its stores to `directory`. Raises FileError."""
-    stores: list[Options] = []
+    stores: list[StoreSpec] = []
     rpo = None
     for host in hosts:
-        rpo = rpo or Objective.from_config(host.facts["configs"]["snapshot"]).seconds
-        for installed in agents.list_installed(host):
-            if not storage.find_same(installed, stores):
+        rpo = rpo or host.agent.objective.seconds
+        for installed in host.agent.destinations:
+            if not installed.find_in(stores):
                 stores.append(_for_controller(host, installed, directory))
-    return Backup(sorted(stores, key=lambda store: store["type"] == "filesystem"), rpo)
+    stores.sort(key=lambda store: store.is_directory)
+    return Backup(list(map(dict, stores)), rpo)
 
 
-def _for_controller(host: Host, installed: Options, directory: Path | None) -> Options:
-    store = storage.for_controller(agents.resolve(host, installed))
+def _for_controller(host: Host, installed: StoreSpec, directory: Path | None) -> StoreSpec:
+    (store,) = host.describe_for_controller([installed])
     certificates = host.facts["files"].get(installed.get("ca_cert", ""))
-    if certificates and directory:
-        make_directory(directory)
-        store["ca_cert"] = str(directory / f"vault-assessment-{storage.get_short_name(store)}-ca.pem")
-        with new_file(store["ca_cert"]) as file:
-            file.write(base64.b64decode(certificates["content"]))
-    return store
+    if not (certificates and directory):
+        return store
+    make_directory(directory)
+    path = directory / f"vault-assessment-{storage.get_short_name(store)}-ca.pem"
+    with new_file(path) as file:
+        file.write(base64.b64decode(certificates["content"]))
+    return store.merge({"ca_cert": str(path)})
+
+
+def replace_keys(locked: Sequence[Options], given: object, environ: Mapping[str, str]) -> list[Options]:
+    """Return the stores of a kit with the user's own keys, or [] if one of them needs the kit's.
+
+    Args:
+        locked: the stores with None for each secret.
+        given: vault_store_credentials.
+    """
+    stores = []
+    for store in locked:
+        key: Options | None
+        if store.keys().isdisjoint(CREDENTIALS) or given == "role":
+            key = {}
+        elif isinstance(given, Mapping):
+            key = clean_secrets(given)
+        else:
+            key = find_exported_key(store, environ)
+        if key is None:
+            return []
+        public = {name: value for name, value in store.items() if not _is_hidden(value)}
+        stores.append(public | key)
+    return stores
+
+
+def _is_hidden(value: Any) -> bool:
+    return any(map(_is_hidden, value.values())) if isinstance(value, Mapping) else value is None

@@ -18,7 +18,7 @@ from ..vault.operator import find_missing_permissions
 from ..vault.own_objects import AUTH_MOUNT, SNAPSHOT, get_role_path
 from .access import SPARE_HOLDER, Change
 from .observation import Cluster
-from .site import Site
+from .run import Run
 
 _SECRET_IDS = f"{get_role_path(SNAPSHOT)}/secret-id"
 _DESTROY = f"{_SECRET_IDS}-accessor/destroy"
@@ -39,18 +39,18 @@ class Cleanup(NamedTuple):
     notes: list[str]
 
 
-def plan_cleanup(client: VaultClient, site: Site, cluster: Cluster) -> Cleanup:
+def plan_cleanup(client: VaultClient, run: Run, cluster: Cluster) -> Cleanup:
     """Return the work. Raises VaultError."""
-    if site.is_in_pods or not approle.role_id(client, AUTH_MOUNT, SNAPSHOT):
+    if run.is_in_pods or not approle.role_id(client, AUTH_MOUNT, SNAPSHOT):
         return Cleanup([], [])
     try:
         issued = approle.list_secret_ids(client, AUTH_MOUNT, SNAPSHOT)
     except VaultPermissionError:
-        return Cleanup([], _describe_unlisted(site))
+        return Cleanup([], _describe_unlisted(run))
     may_destroy = not find_missing_permissions(client, {_DESTROY: "update"})
     cleanup = Cleanup([], [])
-    for accessor in sorted(issued.keys() - _list_held(client, site)):
-        holder = _judge(issued[accessor], site, cluster)
+    for accessor in sorted(issued.keys() - _list_held(client, run)):
+        holder = _judge(issued[accessor], run, cluster)
         name = approle.get_holder(issued[accessor]).partition(" ")[0]
         if holder is Holder.REMOVED_NODE and may_destroy:
             text = f"Destroy the secret ID of the removed node {name}"
@@ -63,19 +63,19 @@ def plan_cleanup(client: VaultClient, site: Site, cluster: Cluster) -> Cleanup:
     return cleanup
 
 
-def _list_held(client: VaultClient, site: Site) -> set[str]:
+def _list_held(client: VaultClient, run: Run) -> set[str]:
     """A host may have got its secret ID under another name."""
-    secret_ids = {host.facts["credentials"].get(SECRET_ID) for host in (*site.nodes, *site.agents)}
+    secret_ids = {host.facts["credentials"].get(SECRET_ID) for host in (*run.nodes, *run.agents)}
     found = [approle.look_up_secret_id(client, AUTH_MOUNT, SNAPSHOT, one) for one in secret_ids if one]
     return {metadata["secret_id_accessor"] for metadata in found if metadata}
 
 
-def _judge(metadata: Mapping[str, Any], site: Site, cluster: Cluster) -> Holder:
+def _judge(metadata: Mapping[str, Any], run: Run, cluster: Cluster) -> Holder:
     holder = approle.get_holder(metadata)
     name, _space, url = holder.partition(" ")
     if holder == SPARE_HOLDER or metadata.get("secret_id_num_uses"):
         return Holder.CURRENT
-    for host in site.host_names:
+    for host in run.host_names:
         # An agent with a name adds it to that of its host.
         has_name = f"{name}-".startswith(f"{host}-")
         has_address = host not in cluster.nodes or cluster.nodes[host].url == url
@@ -83,7 +83,7 @@ def _judge(metadata: Mapping[str, Any], site: Site, cluster: Cluster) -> Holder:
             return Holder.CURRENT
         if has_name and name != host:
             return Holder.UNKNOWN
-    is_certain = _was_on_node(metadata, url) and _has_all_nodes(site, cluster)
+    is_certain = _was_on_node(metadata, url) and _has_all_nodes(run, cluster)
     return Holder.REMOVED_NODE if is_certain else Holder.UNKNOWN
 
 
@@ -93,16 +93,16 @@ def _was_on_node(metadata: Mapping[str, Any], url: str) -> bool:
     return "on_node" in (metadata.get("metadata") or {}) or addresses == [urlsplit(url).hostname]
 
 
-def _has_all_nodes(site: Site, cluster: Cluster) -> bool:
+def _has_all_nodes(run: Run, cluster: Cluster) -> bool:
     """The hosts of a stopped second site are no peers."""
-    has_two_sites = any("site_host" in host.facts["configs"]["snapshot"] for host in site.agents)
-    omits_site = has_two_sites and not site.second
+    has_two_sites = any("site_host" in host.agent.config for host in run.agents)
+    omits_site = has_two_sites and not run.second
     return cluster.peer_count == len(cluster.nodes) and not omits_site
 
 
-def _describe_unlisted(site: Site) -> list[str]:
-    has_taken_over = any(SPARE_SECRET_ID in host.facts["credentials"] for host in site.agents)
-    former = ", ".join(name for name in site.kit_hosts if name not in site.host_names)
+def _describe_unlisted(run: Run) -> list[str]:
+    has_taken_over = any(SPARE_SECRET_ID in host.facts["credentials"] for host in run.agents)
+    former = ", ".join(name for name in run.kit_hosts if name not in run.host_names)
     if not (former or has_taken_over):
         return []
     note = (

@@ -8,12 +8,11 @@ from __future__ import annotations
 import os
 import platform
 import socket
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypedDict
 
-from ..backup.objective import Deployed
 from ..base.errors import FileError, RecoveryError, VaultConfigError
 from ..base.files import read_json, read_secret
 from ..base.programs import find_installed
@@ -24,7 +23,7 @@ from ..node.agent_environment import Python, describe_python
 from ..node.agent_files import SavedFile, save_files
 from ..node.agent_jobs import ADDED_STORES, SECRET_ID
 from ..node.agent_needs import has_fapolicyd, read_systemd_version
-from ..node.agent_units import RESTORE_TEST_COMMAND
+from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND
 from ..node.own_addresses import list_own_addresses
 from ..node.server_config import read_configuration
 from ..node.server_process import find_data_directory, find_server_unit
@@ -37,8 +36,16 @@ from ..vault.configuration import Configuration, is_true, list_config_paths
 from ..vault.products import parse_version, read_variable
 from ..vault.sites import RECORD_FILE, STAGE_DIRECTORY
 
-Run = Callable[[Sequence[str]], tuple[int, str]]
+RunProgram = Callable[[Sequence[str]], tuple[int, str]]
 
+UNIT_OPTIONS = {
+    "OnCalendar": "on_calendar",
+    "RandomizedDelaySec": "randomized_delay",
+    "TimeoutStartSec": "timeout",
+    "IOSchedulingClass": "io_class",
+    "MemoryMax": "memory_max",
+}
+"""The setting that each option of the agents' units shows."""
 _SHARED_FILE_SYSTEMS = ("nfs", "cifs", "smb", "ceph", "fuse", "9p", "virtiofs", "lustre", "gfs", "ocfs")
 
 
@@ -82,6 +89,7 @@ class Facts(TypedDict, total=False):
         python: None if it does not run.
         sandbox_obstacle: see `sandbox.find_obstacle`.
         timeout: the time limit of the installed snapshot service.
+        units: the UNIT_OPTIONS of each service in `configs`.
         files: see `save_files`.
         unreadable: the errors for the files of an installed agent that are damaged.
         site_record: the content of the site record, or "".
@@ -102,6 +110,7 @@ class Facts(TypedDict, total=False):
     configs: dict[str, dict[str, Any]]
     credentials: dict[str, str]
     timeout: str
+    units: dict[str, dict[str, str]]
     files: dict[str, SavedFile]
     unreadable: list[str]
     site_record: str
@@ -128,10 +137,11 @@ def find_log_obstacle(host: str, server: Server) -> str:
     return ""
 
 
-def inspect_host(options: Mapping[str, Any], run: Run) -> Facts:
+def inspect_host(options: Mapping[str, Any], run: RunProgram) -> Facts:
     """Return the facts. They contain the credentials of the agent."""
     python = describe_python(options["python"], run)
     suffix = f"-{options['name']}" if options["name"] else ""
+    units = _read_units(f"custodes-snapshot{suffix}")
     facts: Facts = {
         "problems": _list_problems(options["python"], python),
         "hostname": socket.gethostname(),
@@ -145,7 +155,8 @@ def inspect_host(options: Mapping[str, Any], run: Run) -> Facts:
         "server": _inspect_server(run, options["service"], options["port"]),
         "configs": {"snapshot": {}, "restore-test": {}},
         "credentials": {},
-        "timeout": Deployed.from_text(_read_text(f"/etc/systemd/system/custodes-snapshot{suffix}.service")).timeout,
+        "timeout": units.get("TimeoutStartSec", ""),
+        "units": {"snapshot": units, "restore-test": _read_units(RESTORE_TEST)},
         "files": save_files() if os.geteuid() == 0 else {},
         "site_record": _read_text(RECORD_FILE),
         "added_stores": [],
@@ -161,7 +172,7 @@ def inspect_host(options: Mapping[str, Any], run: Run) -> Facts:
     return facts
 
 
-def _ask_for_escrows(config: Mapping[str, Any], run: Run) -> list[Manifest]:
+def _ask_for_escrows(config: Mapping[str, Any], run: RunProgram) -> list[Manifest]:
     """Ask the agent, which has the store's SDK. If the store has credentials, the controller reads it itself."""
     if not config or list_credentials(config.get("stores")):
         return []
@@ -219,7 +230,19 @@ def list_credentials(value: Any) -> list[str]:
     if isinstance(value, Mapping):
         names = [str(item) for name, item in value.items() if name.endswith("_credential")]
         return names + list_credentials(list(value.values()))
-    return [name for item in value for name in list_credentials(item)] if isinstance(value, list) else []
+    if isinstance(value, list):
+        return [name for item in value for name in list_credentials(item)]
+    return []
+
+
+def _read_units(name: str) -> dict[str, str]:
+    return parse_units(_read_text(f"/etc/systemd/system/{name}.{kind}") for kind in ("service", "timer"))
+
+
+def parse_units(texts: Iterable[str]) -> dict[str, str]:
+    """Return the UNIT_OPTIONS of a service and of its timer."""
+    lines = [line.partition("=") for text in texts for line in text.splitlines()]
+    return {option: value.strip() for option, _equals, value in lines if option in UNIT_OPTIONS}
 
 
 def _read(path: Path | str) -> dict[str, Any]:
@@ -229,7 +252,7 @@ def _read(path: Path | str) -> dict[str, Any]:
     return {}
 
 
-def _inspect_server(run: Run, service: str | None, port: int) -> Server:
+def _inspect_server(run: RunProgram, service: str | None, port: int) -> Server:
     try:
         process, unit = find_server_unit(run, service, port)
     except RecoveryError:

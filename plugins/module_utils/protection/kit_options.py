@@ -6,17 +6,22 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import asdict
 
+from ..backup.recovery_kit import drop_backup_options
 from ..kit.content import Content, Request
+from ..stores.spec import StoreSpec
 from ..vault.connection import Connection
 from ..vault.own_objects import CANARY, RECOVERY
-from . import saved_agent, storage
+from . import storage
 from .access import Logins
-from .host_plans import describe_seal, list_servers
+from .declaration import Kept, Options
+from .hosts.plans import describe_seal, list_servers
+from .merge import select_kept
 from .observation import LOGINS, list_escrow_stores
-from .plan import POD_HEARTBEAT, Plan
-from .site import KIT_KEY
-from .storage import Options
+from .plan import Plan
+from .saved_agent import AGENT, HEARTBEAT, KIT_KEY, POD_HEARTBEAT, SavedAgent
+from .settings import HostSettings, PodSettings, RestoreTestSettings, RunSettings
 from .work import HostPlan
 
 PREVIOUS = "vault_protect_previous_auth"
@@ -27,15 +32,15 @@ def describe_kit(plan: Plan, logins: Logins, connection: Connection, hosts: Mapp
 
     Without `hosts`, the kit keeps the settings of the agents that it has.
     """
-    site, health = plan.site, plan.cluster.health
-    variables = {**_list_stores(plan), **_list_access(plan, logins, connection), **_list_agent(plan, hosts)}
+    run, health = plan.run, plan.cluster.health
+    variables = _list_stores(plan) | _list_access(plan, logins, connection) | _list_agent(plan, hosts)
     kit: Options = {
         "cluster_id": str(health.cluster_id),
         "cluster_name": str(health.cluster_name),
         "variables": {name: value for name, value in variables.items() if value},
         "hosts": _list_hosts(plan),
         "seal": plan.cluster.seal_type,
-        "url": site.admin["url"] if site.is_in_pods else "",
+        "url": run.admin["url"] if run.is_in_pods else "",
         "audit_logs": list(plan.cluster.audit_logs),
     }
     Content(Request(**kit))
@@ -45,8 +50,8 @@ def describe_kit(plan: Plan, logins: Logins, connection: Connection, hosts: Mapp
 def _list_hosts(plan: Plan) -> dict[str, Options]:
     health = plan.cluster.health
     product = {"vault_product": health.product} if health.product else {}
-    hosts = {name: {**server, **product} for name, server in list_servers(plan).items()}
-    for host in plan.site.nodes if plan.site.is_in_kit else ():
+    hosts = {name: server | product for name, server in list_servers(plan).items()}
+    for host in plan.run.nodes if plan.run.is_in_kit else ():
         if host.facts["server"].get("is_in_container"):
             # The server knows only the path in its container, which must not replace that of the inventory.
             hosts[host.name].pop("vault_recovery_data_path", None)
@@ -54,41 +59,64 @@ def _list_hosts(plan: Plan) -> dict[str, Options]:
 
 
 def _list_stores(plan: Plan) -> Options:
-    site, answers = plan.site, plan.answers
-    stores = [storage.merge(answers.stores[0], answers.kit_key), *answers.stores[1:]]
+    run, answers = plan.run, plan.answers
+    stores = list(answers.stores)
+    stores[0] = stores[0].merge(answers.kit_key)
     variables = {
-        "vault_recovery_store": list(map(storage.for_recovery, stores)),
-        "vault_escrow_stores": list_escrow_stores(site, answers.kit),
-        "vault_recovery_rpo": site.rpo,
+        "vault_recovery_store": [dict(storage.for_recovery(store)) for store in stores],
+        "vault_escrow_stores": [dict(store) for store in list_escrow_stores(run)],
+        "vault_recovery_rpo": run.merged["vault_rpo"],
         KIT_KEY: answers.kit_key,
     }
-    if site.is_in_pods:
+    if run.is_in_pods:
         # No host remembers the retention, the object lock and the heartbeat of a CronJob.
-        variables["vault_protect_store"] = [{**store, "age_identity": None} for store in stores]
+        variables["vault_protect_store"] = [dict(store.without(["age_identity"])) for store in stores]
         variables[POD_HEARTBEAT] = plan.pod_heartbeat
     return variables
 
 
 def _list_access(plan: Plan, logins: Logins, connection: Connection) -> Options:
-    site, kit = plan.site, plan.answers.kit
-    names = ("ca_cert", "tls_server_name", "resolve", "kubernetes")
-    previous = list(kit.get(PREVIOUS, ()))
-    if RECOVERY in plan.protection.missing_roles and kit.get(LOGINS[RECOVERY]):
-        previous.append(kit[LOGINS[RECOVERY]])
-    failover_command = site.settings.get("vault_failover_command", kit.get("vault_failover_command"))
-    return {
-        **{f"vault_recovery_{name}": getattr(connection, name) for name in names},
-        **{LOGINS[role]: login for role, login in logins.items()},
-        PREVIOUS: previous,
-        "vault_recovery_canaries": [CANARY],
-        "vault_secrets_node": describe_seal(plan.cluster, plan.cluster.server.get("seal_ca", "")),
-        "vault_failover_command": failover_command if site.second or site.is_in_kit else None,
-    }
+    run = plan.run
+    variables: Options = {LOGINS[role]: login for role, login in logins.items()}
+    for name in ("ca_cert", "tls_server_name", "resolve", "kubernetes"):
+        variables[f"vault_recovery_{name}"] = getattr(connection, name)
+    variables[PREVIOUS] = list(run.kit.get(PREVIOUS, ()))
+    if RECOVERY in plan.protection.missing_roles and run.kit.get(LOGINS[RECOVERY]):
+        variables[PREVIOUS].append(run.kit[LOGINS[RECOVERY]])
+    variables["vault_recovery_canaries"] = [CANARY]
+    variables["vault_secrets_node"] = describe_seal(plan.cluster, plan.cluster.server.get("seal_ca", ""))
+    if run.second or run.is_in_kit:
+        variables["vault_failover_command"] = run.settings.failover_command
+    return variables
 
 
 def _list_agent(plan: Plan, hosts: Mapping[str, HostPlan]) -> Options:
-    if plan.site.is_in_pods:
-        return saved_agent.save_cronjob(plan.site, plan.answers.stores[0])
-    if hosts and plan.site.agents:
-        return saved_agent.save(plan.site, hosts, plan.answers.stores[0])
-    return {name: plan.answers.kit.get(name) for name in (saved_agent.AGENT, saved_agent.HEARTBEAT)}
+    run = plan.run
+    saved = SavedAgent(has_key=plan.answers.stores[0].has_credentials)
+    saved.variables.update(select_kept(RunSettings, run.merged, Kept.KIT))
+    if run.is_in_pods:
+        variables = plan.answers.target.variables
+        saved.variables.update(select_kept(PodSettings, variables, ~Kept.NOWHERE))
+        return {AGENT: asdict(saved)}
+    first = run.agents[0] if hosts and run.agents else None
+    agent = hosts[first.name].agent if first else None
+    if first is None or agent is None:
+        return {name: run.kit.get(name) for name in (AGENT, HEARTBEAT)}
+    saved.variables.update(select_kept(HostSettings, run.merge_agent(first), Kept.KIT))
+    saved.variables.update(select_kept(RestoreTestSettings, run.merge_restore_test(first), Kept.KIT))
+    settings = agent.settings
+    effective = {setting.variable: getattr(settings, setting.name) for setting in settings.list_settings()}
+    saved.config.update(select_kept(HostSettings, effective, Kept.KIT_ALWAYS))
+    if not settings.objective.log:
+        del saved.config["vault_snapshot_log_keep_days"]
+    saved.stores.update({store.label: _select_backup_options(store) for store in settings.destinations})
+    heartbeat = storage.resolve(settings.heartbeat, settings.credentials)
+    # This file is lost with the host.
+    heartbeat.pop("ca_cert", None)
+    return {AGENT: asdict(saved), HEARTBEAT: heartbeat}
+
+
+def _select_backup_options(store: StoreSpec) -> Options:
+    """Without an empty retention, a store that keeps everything would get the default rules."""
+    of_recovery = drop_backup_options(storage.for_recovery(store))
+    return {"retention": {}} | dict(store.without([*of_recovery, "age_identity"]))

@@ -1,21 +1,25 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the API address of each host of the inventory."""
+"""The hosts of the inventory, and the search for their API addresses."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Any
 from urllib.parse import urlsplit
 
 from ..base.errors import ProtectionError, VaultConfigError
 from ..net.addresses import normalize_address
+from ..stores.spec import StoreSpec, read_stores
 from ..vault.client import VaultClient
 from ..vault.health import NodeHealth, read_health
 from ..vault.route import Route
+from . import storage
 from .host import Facts
+from .hosts.installed import InstalledAgent
 
 
 @dataclass(frozen=True)
@@ -31,6 +35,32 @@ class Host:
         """The address that the user or the server's configuration names, or "". The latter may be a load balancer."""
         address = str(self.variables.get("vault_api_addr") or self.facts["server"].get("api_addr") or "")
         return "" if "{{" in address else normalize_address(address).rstrip("/")
+
+    @cached_property
+    def agent(self) -> InstalledAgent:
+        """Its installed snapshot agent, which may be empty."""
+        return InstalledAgent.from_facts(self.facts)
+
+    def list_credentials(self, model: InstalledAgent) -> dict[str, str]:
+        """Return the secrets of an agent, with those of the inventory."""
+        return model.credentials | dict(self.variables.get("vault_snapshot_credentials") or {})
+
+    def list_own_stores(self, model: InstalledAgent) -> list[StoreSpec]:
+        """Return the destinations that the user has chosen without vault_store. Raises StoreError."""
+        variable = "vault_snapshot_destinations"
+        if variable not in self.variables:
+            return [store for store in model.destinations if store.label not in model.added_labels]
+        stores = []
+        for store in read_stores(self.variables[variable], variable):
+            # The inventory does not have the key that protect_vault has generated.
+            installed = store.find_in(model.destinations) or store
+            stores.append(store.merge(storage.select_log_key(store) or storage.select_log_key(installed)))
+        return stores
+
+    def describe_for_controller(self, destinations: Sequence[StoreSpec]) -> list[StoreSpec]:
+        """Return destinations of this host with their secrets, and without its files."""
+        credentials = self.list_credentials(self.agent)
+        return [storage.for_controller(StoreSpec(storage.resolve(store, credentials))) for store in destinations]
 
 
 def read_members(client: VaultClient) -> list[dict[str, Any]]:

@@ -14,7 +14,6 @@ from typing import Any, TypeVar
 
 from ..assessment.cluster import read_present_keys
 from ..assessment.stores import MAX_DOWNLOAD
-from ..backup.objective import Objective
 from ..base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
 from ..catalog.escrow_report import has_failed
 from ..catalog.escrows import Escrow, Fit, compare_keys, find_best, list_escrows, locate_escrow
@@ -26,7 +25,7 @@ from ..catalog.proven import Standing, find_escrow_proofs
 from ..node.agent_needs import FAPOLICYD_ADVICE
 from ..snapshot.passport import get_passport
 from ..stores import open_store
-from ..stores.options import parse_stores
+from ..stores.spec import StoreSpec, read_stores
 from ..vault import auth
 from ..vault.client import VaultClient
 from ..vault.failures import check_raft
@@ -36,8 +35,7 @@ from . import access, storage
 from .host import Server
 from .nodes import find_nodes, read_members
 from .pod_proof import observe_pod
-from .site import Site
-from .storage import Options
+from .run import Run
 
 LOGINS = {
     RECOVERY: "vault_recovery_auth",
@@ -157,9 +155,9 @@ class Protection:
         return self.history is not None and self.history["newest_at"] < max(self.logins_since, self.spare_since)
 
 
-def check_hosts(site: Site) -> None:
+def check_hosts(run: Run) -> None:
     """Raise ProtectionError if a host cannot run the agent."""
-    hosts = {host.name: host.facts for host in (*site.agents, *site.testers)}
+    hosts = {host.name: host.facts for host in (*run.agents, *run.testers)}
     problems = [f"{name}: {', '.join(facts['problems'])}" for name, facts in hosts.items() if facts["problems"]]
     if problems:
         raise ProtectionError(f"These hosts cannot run the agent. {'. '.join(problems)}.")
@@ -174,13 +172,12 @@ def check_namespace(client: VaultClient) -> None:
         raise ProtectionError("A snapshot covers all namespaces. Unset VAULT_NAMESPACE, and use a root-level token.")
 
 
-def check_site(site: Site, client: VaultClient) -> None:
+def check_run(run: Run, client: VaultClient) -> None:
     """Raise CustodesError if the hosts, the cluster or the token cannot do what protect_vault needs."""
-    check_hosts(site)
-    if restricted := [host.name for host in site.agents if host.facts.get("has_fapolicyd")]:
-        site.say(f"WARNING: On {', '.join(restricted)}, {FAPOLICYD_ADVICE}")
+    check_hosts(run)
+    if restricted := [host.name for host in run.agents if host.facts.get("has_fapolicyd")]:
+        run.say(f"WARNING: On {', '.join(restricted)}, {FAPOLICYD_ADVICE}")
     check_namespace(client)
-    Objective.read(site.rpo)
     health = read_health(client, use_token=False)
     if not health.serving:
         raise ProtectionError(health.problem or f"{health.url} is {health.state}.")
@@ -188,14 +185,14 @@ def check_site(site: Site, client: VaultClient) -> None:
     access.check_permissions(client)
 
 
-def observe_cluster(site: Site, reader: Reader) -> Cluster:
+def observe_cluster(run: Run, reader: Reader) -> Cluster:
     """Return the facts, and point the reader to the leader. Raises CustodesError."""
     client, notes = reader.admin, list[str]()
     health = read_health(client, use_token=False)
     peers = reader.read(read_peers) or []
     nodes = {}
-    if site.nodes:
-        nodes = find_nodes(client, site.nodes, notes, peers, _read_members(reader), may_be_outdated=site.is_in_kit)
+    if run.nodes:
+        nodes = find_nodes(client, run.nodes, notes, peers, _read_members(reader), may_be_outdated=run.is_in_kit)
     # A standby of OpenBao may answer a read with data from before the last write.
     active = [node.url for node in nodes.values() if node.http_status == 200]
     if active:
@@ -203,21 +200,21 @@ def observe_cluster(site: Site, reader: Reader) -> Cluster:
     elif not nodes:
         reader.admin = client.for_leader()
     seal_type = (health.seal or {}).get("type")
-    for host in site.nodes:
+    for host in run.nodes:
         if problem := host.facts["server"].get("config_problem"):
             notes.append(f"The seal and the plugins of {host.name} are unknown. {problem}")
-    if any(host.facts["server"].get("has_auto_join") for host in site.nodes):
+    if any(host.facts["server"].get("has_auto_join") for host in run.nodes):
         notes.append(
             "The nodes use auto_join. If an auto scaling group replaces a node, the new one has no agent, and the kit "
             "has the old address. Run this playbook after each replacement."
         )
-    servers = (host.facts["server"] for host in site.nodes)
+    servers = (host.facts["server"] for host in run.nodes)
     server = next((server for server in servers if seal_type in server.get("seals", {})), Server())
     voters = [peer["node_id"] for peer in peers if peer["voter"]]
     cluster = Cluster(health, nodes, len(peers), server, reader.read(_read_audit_logs) or [], notes, voters)
-    if not site.is_in_pods:
+    if not run.is_in_pods:
         return cluster
-    server, obstacle = observe_pod(site.admin["kubernetes"], health.product, os.environ)
+    server, obstacle = observe_pod(run.admin["kubernetes"], health.product, os.environ)
     return replace(cluster, server=server, pod_obstacle=obstacle)
 
 
@@ -234,35 +231,32 @@ def _read_audit_logs(client: VaultClient) -> list[str]:
     return sorted(path for path in paths if path.startswith("/"))
 
 
-def observe_protection(
-    site: Site, reader: Reader, cluster: Cluster, kit: Mapping[str, Any], stores: Sequence[Options]
-) -> Protection:
+def observe_protection(run: Run, reader: Reader, cluster: Cluster, stores: Sequence[StoreSpec]) -> Protection:
     """Return the facts of the kit's logins and of the stores. Raises CustodesError."""
-    roles = [RECOVERY, RESTORE_TEST]
-    if not site.is_in_pods:
+    kit, roles = run.kit, [RECOVERY, RESTORE_TEST]
+    if not run.is_in_pods:
         roles.append(access.SPARE)
-    elif "vault_snapshot_vault" not in site.settings:
+    elif "vault_snapshot_vault" not in run.merge_cronjob():
         roles.append(SNAPSHOT)
     times = {role: access.read_login_time(reader.admin, role, kit.get(LOGINS[role])) for role in roles}
     logins = {role: kit[LOGINS[role]] for role in roles if times[role] is not None}
     spare_since = times.pop(access.SPARE, None) or 0
-    escrow_stores = [*map(locate_escrow, stores), *list_escrow_stores(site, kit)]
-    history = _read_history(site, cluster, stores[0], has_kit=bool(kit))
+    escrow_stores = [StoreSpec(locate_escrow(store)) for store in stores] + list_escrow_stores(run)
+    history = _read_history(run, cluster, stores[0])
     return Protection(
         logins=logins,
         missing_roles=[role for role in roles if role not in logins],
         logins_since=max(time or 0 for time in times.values()),
         history=history,
-        escrow=None if cluster.is_shamir else _find_escrow(site, reader, cluster, escrow_stores, history or EMPTY),
-        lacks_canary=RECOVERY in logins and not site.check_mode and _lacks_canary(reader.admin, logins[RECOVERY]),
+        escrow=None if cluster.is_shamir else _find_escrow(run, reader, cluster, escrow_stores, history or EMPTY),
+        lacks_canary=RECOVERY in logins and not run.check_mode and _lacks_canary(reader.admin, logins[RECOVERY]),
         spare_since=spare_since,
     )
 
 
-def list_escrow_stores(site: Site, kit: Mapping[str, Any]) -> list[Options]:
-    """Return vault_escrow_stores, or else those of the last run."""
-    stores = site.settings.get("vault_escrow_stores") or kit.get("vault_escrow_stores") or []
-    return [storage.for_recovery(storage.for_controller(store)) for store in stores]
+def list_escrow_stores(run: Run) -> list[StoreSpec]:
+    """Return vault_escrow_stores as a recovery reads them."""
+    return [storage.for_recovery(storage.for_controller(store)) for store in run.settings.escrow_stores]
 
 
 def _lacks_canary(admin: VaultClient, login: access.Login) -> bool:
@@ -271,25 +265,25 @@ def _lacks_canary(admin: VaultClient, login: access.Login) -> bool:
     return False
 
 
-def _read_history(site: Site, cluster: Cluster, store: Options, *, has_kit: bool) -> History | None:
+def _read_history(run: Run, cluster: Cluster, store: StoreSpec) -> History | None:
     found: list[History] = []
-    if store["type"] == "filesystem":
-        found = [host.facts["directories"].get(store["path"], EMPTY) for host in site.agents]
+    if store.is_directory:
+        found = [host.facts["directories"].get(store["path"], EMPTY) for host in run.agents]
     else:
         with suppress(CustodesError):
             found = [read_history(open_store(store))]
     if any(_relate(one, cluster) is Relation.OTHER for one in found):
         raise ProtectionError(
-            f"The newest snapshot in {storage.get_label(store)} belongs to another cluster, so a recovery could "
+            f"The newest snapshot in {store.label} belongs to another cluster, so a recovery could "
             "restore the wrong one. If this cluster is a replacement, recover it. Otherwise, use another prefix."
         )
     if not found:
         return None
     newest = max(found, key=lambda one: one["newest_at"])
     # The original cluster and its successor have the kit, and must be able to repair their backups.
-    if not has_kit and _relate(newest, cluster) is Relation.COPY:
+    if not run.kit and _relate(newest, cluster) is Relation.COPY:
         raise ProtectionError(
-            f"The newest snapshot in {storage.get_label(store)}, {newest['newest']}, has this cluster's ID, but this "
+            f"The newest snapshot in {store.label}, {newest['newest']}, has this cluster's ID, but this "
             f"cluster is named {cluster.health.cluster_name}. If one is a copy of the other, use another prefix. If "
             "this cluster has replaced that one, run this with its recovery kit, or set its cluster_name on the nodes."
         )
@@ -302,14 +296,14 @@ def _relate(history: History, cluster: Cluster) -> Relation:
 
 
 def _find_escrow(
-    site: Site, reader: Reader, cluster: Cluster, stores: Sequence[Options], history: History
+    run: Run, reader: Reader, cluster: Cluster, stores: Sequence[StoreSpec], history: History
 ) -> Fit | None:
     escrows: list[Escrow] = []
     for store in stores:
         with suppress(CustodesError):
             escrows += list_escrows(open_store(store), datetime.now(timezone.utc))
     if not escrows:
-        return _find_reported_escrow(site, reader, cluster, stores)
+        return _find_reported_escrow(run, reader, cluster, stores)
     # The keys may have changed since the newest snapshot.
     today = reader.read(read_present_keys) or get_passport({})
     health, now = cluster.health, datetime.now(timezone.utc).timestamp()
@@ -318,13 +312,13 @@ def _find_escrow(
     return best[1] if best and _is_usable(best[0], history) else None
 
 
-def _find_reported_escrow(site: Site, reader: Reader, cluster: Cluster, stores: Sequence[Options]) -> Fit | None:
+def _find_reported_escrow(run: Run, reader: Reader, cluster: Cluster, stores: Sequence[StoreSpec]) -> Fit | None:
     """The hosts may read a store that the controller cannot, with their own role or as a directory."""
     manifests = []
-    for host in (*site.agents, *site.testers):
+    for host in (*run.agents, *run.testers):
         if reported := host.facts.get("escrows"):
-            store = parse_stores(host.facts["configs"]["restore-test"]["stores"], "the restore test's stores")[0]
-            if storage.find_same(locate_escrow(store), stores):
+            store = read_stores(host.facts["configs"]["restore-test"]["stores"], "the restore test's stores")[0]
+            if StoreSpec(locate_escrow(store)).find_in(stores):
                 manifests += [one for one in reported if one["cluster_id"] == cluster.health.cluster_id]
     if not manifests:
         return None

@@ -12,15 +12,15 @@ from ..base.errors import ProtectionError, VaultError
 from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.environment import CLIENT_PAIR, TRUST_VARIABLES, find_proxy_variable
+from .declaration import Options
 from .nodes import Host
-from .storage import Options
 
 _VARIABLE = "vault_snapshot_vault"
 
 
 def find_client_certificate(host: Host) -> Options:
     """Return the options with the host's own client certificate, or {}."""
-    vault = host.variables.get(_VARIABLE) or host.facts["configs"]["snapshot"].get("vault") or {}
+    vault = host.variables.get(_VARIABLE) or host.agent.login
     return {name: vault[name] for name in CLIENT_PAIR if vault.get(name)}
 
 
@@ -34,7 +34,7 @@ def without_client_certificate(host: Host) -> Host:
 def check_client_certificates(connection: Connection, agents: Sequence[Host]) -> None:
     """Raise ProtectionError if Vault requires a client certificate that a new agent would lack."""
     # An agent with a connection of its own may use another listener.
-    lacking = [host.name for host in agents if not (host.variables.get(_VARIABLE) or host.facts["configs"]["snapshot"])]
+    lacking = [host.name for host in agents if not (host.variables.get(_VARIABLE) or host.agent.config)]
     if not (connection.client_cert and lacking):
         return
     try:

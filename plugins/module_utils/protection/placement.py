@@ -6,17 +6,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
 from ..offline.node_options import SEAL_TYPES
 from ..offline.sandbox import NO_BUBBLEWRAP
-from .agent_settings import to_bool
+from ..stores.spec import StoreSpec
+from .declaration import Options
 from .host import Facts
 from .nodes import Host
 from .observation import Cluster
-from .site import Site
-from .storage import Options
+from .run import Run
 
 ON_NODES = "vault_protect_test_on_nodes"
 _TESTERS = "a host in the inventory group vault_restore_test"
@@ -37,7 +37,7 @@ class Placement:
 
     Attributes:
         provers: those of `hosts` that can run it now. Of the nodes, only the first that has its sandbox does.
-        reason: why the place is NOWHERE.
+        reason: why there is no prover.
         notes: why a host does not get the test.
     """
 
@@ -47,35 +47,50 @@ class Placement:
     reason: str = ""
     notes: Sequence[str] = field(default_factory=tuple)
 
+    def without_proof(self, reason: str) -> Placement:
+        """Return the same hosts for a run in which none of them restores a snapshot."""
+        return replace(self, provers=(), reason=self.reason or reason)
 
-def choose_placement(site: Site, cluster: Cluster, store: Options, tester_problems: Mapping[str, str]) -> Placement:
+
+def choose_placement(run: Run, cluster: Cluster, store: StoreSpec, tester_problems: Mapping[str, str]) -> Placement:
     """Return the placement. `tester_problems` has the reason why each tester cannot run the test, or ""."""
-    if site.is_in_pods and not cluster.is_shamir and all(tester_problems.values()):
+    if run.is_in_pods and not cluster.is_shamir and all(tester_problems.values()):
         return _place_on_controller(cluster, store, _describe(tester_problems))
-    if site.testers:
+    if run.testers:
         usable = [name for name, problem in tester_problems.items() if not problem]
         notes = _describe(tester_problems)
         if not usable:
             return Placement(Place.NOWHERE, reason="no host of the group vault_restore_test can run it", notes=notes)
-        return Placement(Place.TESTERS, usable, usable, notes=notes)
-    if reason := _find_cluster_obstacle(site, cluster, store):
+        return _select_provers(run, Placement(Place.TESTERS, usable, usable, notes=notes))
+    if reason := _find_cluster_obstacle(run, cluster, store):
         return Placement(Place.NOWHERE, reason=reason)
-    agents = [host.name for host in site.agents]
-    problems = {host.name: _find_node_obstacle(host, cluster, store) for host in site.nodes if host.name in agents}
+    problems = {host.name: _find_node_obstacle(run, host, cluster, store) for host in run.nodes if host in run.agents}
     usable = [name for name, problem in problems.items() if not problem]
     provers = [name for name in usable if cluster.has_one_node or not cluster.leads(name)]
     if not provers:
         reason = f"no standby node with the agent can run it, so it needs {_TESTERS}"
         return Placement(Place.NOWHERE, reason=reason, notes=_describe(problems))
-    return Placement(Place.NODES, usable, provers, notes=_describe(problems))
+    return _select_provers(run, Placement(Place.NODES, usable, provers, notes=_describe(problems)))
 
 
-def _place_on_controller(cluster: Cluster, store: Options, notes: Sequence[str]) -> Placement:
+def _select_provers(run: Run, placement: Placement) -> Placement:
+    verifying = [host.name for host in (*run.agents, *run.testers) if run.read_restore_test(host).verify]
+    if provers := [name for name in placement.provers if name in verifying]:
+        return replace(placement, provers=provers)
+    return placement.without_proof("vault_restore_test_verify is false")
+
+
+def find_refusal(run: Run, host: Host) -> str:
+    """Return the setting with which the user keeps the restore test off a host, or ""."""
+    return "vault_restore_test_state is absent" if run.read_restore_test(host).state == "absent" else ""
+
+
+def _place_on_controller(cluster: Cluster, store: StoreSpec, notes: Sequence[str]) -> Placement:
     if cluster.seal_type not in SEAL_TYPES:
         reason = f"an isolated node cannot use the {cluster.seal_type} seal"
     elif cluster.pod_obstacle:
         reason = f"{cluster.pod_obstacle}. It needs {_TESTERS} that can use the seal"
-    elif store.get("age_recipients") and not store.get("age_identity"):
+    elif store.lacks_age_identity:
         reason = "the controller needs age_identity in vault_store to decrypt the snapshot"
     else:
         note = f"No schedule repeats the proof. A nightly restore test needs {_TESTERS}."
@@ -83,7 +98,7 @@ def _place_on_controller(cluster: Cluster, store: Options, notes: Sequence[str])
     return Placement(Place.NOWHERE, reason=reason, notes=notes)
 
 
-def find_tester_obstacle(host: Host, cluster: Cluster, node: Options, store: Options) -> str:
+def find_tester_obstacle(host: Host, cluster: Cluster, node: Options, store: StoreSpec) -> str:
     """Return why a tester with these options of the restored node cannot run the test, or ""."""
     if cluster.is_shamir:
         return "an unattended test cannot unseal a Shamir seal"
@@ -91,7 +106,7 @@ def find_tester_obstacle(host: Host, cluster: Cluster, node: Options, store: Opt
         return "it lacks the program vault or bao"
     if "vault_restore_test_stores" in host.variables:
         return ""
-    if store.get("type") == "filesystem" and store["path"] not in host.facts["directories"]:
+    if store.is_directory and store["path"] not in host.facts["directories"]:
         return f"it lacks the directory {store['path']}"
     return "it needs vault_restore_test_stores with age_identity" if store.get("age_recipients") else ""
 
@@ -104,10 +119,10 @@ def _describe(problems: Mapping[str, str]) -> list[str]:
     return [f"The restore test is not scheduled on {', '.join(names)}: {one}." for one, names in hosts.items() if one]
 
 
-def _find_cluster_obstacle(site: Site, cluster: Cluster, store: Options) -> str:
+def _find_cluster_obstacle(run: Run, cluster: Cluster, store: StoreSpec) -> str:
     if cluster.is_shamir:
         return "an unattended test cannot unseal a Shamir seal"
-    if not to_bool(site.settings.get(ON_NODES, True)):
+    if not run.settings.test_on_nodes:
         return f"{ON_NODES} is false, so it needs {_TESTERS}"
     if cluster.seal_type not in SEAL_TYPES:
         return f"an isolated node cannot use the {cluster.seal_type} seal"
@@ -116,9 +131,11 @@ def _find_cluster_obstacle(site: Site, cluster: Cluster, store: Options) -> str:
     return ""
 
 
-def _find_node_obstacle(host: Host, cluster: Cluster, store: Options) -> str:
+def _find_node_obstacle(run: Run, host: Host, cluster: Cluster, store: StoreSpec) -> str:
     facts, server = host.facts, host.facts["server"]
     installed = facts["configs"]["restore-test"]
+    if refusal := find_refusal(run, host):
+        return refusal
     if installed and "server" not in installed:
         return "it already has a restore test with other settings"
     if obstacle := find_server_obstacle(facts, store, is_only_node=cluster.has_one_node):
@@ -128,7 +145,7 @@ def _find_node_obstacle(host: Host, cluster: Cluster, store: Options) -> str:
     return ""
 
 
-def find_server_obstacle(facts: Facts, store: Options, *, is_only_node: bool) -> str:
+def find_server_obstacle(facts: Facts, store: StoreSpec, *, is_only_node: bool) -> str:
     """Return why a node cannot restore a snapshot of this store with its server's program, or ""."""
     server = facts["server"]
     if not server:
@@ -138,7 +155,7 @@ def find_server_obstacle(facts: Facts, store: Options, *, is_only_node: bool) ->
     # The installation adds that package.
     if facts["sandbox_obstacle"] not in ("", NO_BUBBLEWRAP):
         return facts["sandbox_obstacle"]
-    is_local = store["type"] == "filesystem" and store["path"] not in facts["shared_directories"]
+    is_local = store.is_directory and store["path"] not in facts["shared_directories"]
     if is_local and not is_only_node:
         return f"a standby cannot read the leader's directory {store['path']}"
     return ""

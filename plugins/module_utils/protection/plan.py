@@ -8,21 +8,21 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import Any
 
 from ..assessment.fixes import format_span
 from ..backup.schedule import HOUR, get_interval
 from ..catalog.escrows import Fit
-from ..stores.credentials import has_credentials
-from . import access, agents, log_archive, storage
-from .agent_settings import to_bool
+from ..stores.spec import StoreSpec
+from . import access, log_archive
+from .declaration import Options
 from .nodes import Host
 from .observation import Cluster, Protection
 from .placement import Place, Placement
-from .pod_target import Target
+from .pods.target import Target
+from .run import Run
 from .sandbox_place import SandboxPlace
-from .site import Site
-from .storage import Options
+from .saved_agent import HEARTBEAT, POD_HEARTBEAT
+from .settings import to_bool
 
 _GIVE_SHARES = "Enter them at the prompt, or set vault_key_shares"
 
@@ -40,15 +40,13 @@ class Answers:
     """What the user has given in variables or at the prompt.
 
     Attributes:
-        kit: the variables of the existing kit.
         kit_key: the credentials with which the kit reads the first store, or {} for those of the agent.
         test_nodes: the options of the restored node of each tester that can run the test.
         target: the place of the CronJob.
     """
 
     password: str
-    kit: Mapping[str, Any]
-    stores: Sequence[Options]
+    stores: Sequence[StoreSpec]
     kit_key: Options
     test_nodes: Mapping[str, Options]
     target: Target = field(default_factory=Target)
@@ -67,7 +65,7 @@ class Plan:
         sandbox: where the proof of a Shamir seal runs.
     """
 
-    site: Site
+    run: Run
     cluster: Cluster
     protection: Protection
     answers: Answers
@@ -78,14 +76,9 @@ class Plan:
     sandbox: SandboxPlace = field(default_factory=SandboxPlace)
 
     @property
-    def proves_again(self) -> bool:
-        """Whether the user asks for a new proof."""
-        return to_bool(self.site.settings.get("vault_protect_prove_again"))
-
-    @property
     def needs_proof(self) -> bool:
         """Whether no earlier proof counts."""
-        return self.proves_again or not self.protection.standing.proof
+        return self.run.settings.prove_again or not self.protection.standing.proof
 
     @property
     def needs_escrow(self) -> bool:
@@ -97,12 +90,12 @@ class Plan:
         """The purpose for which the user is asked for key shares."""
         if self.cluster.is_shamir:
             return ShareUse.PROOF if self.needs_proof and not self.controller_obstacle else ShareUse.NOTHING
-        can_escrow = self.placement.place is not Place.NOWHERE and self.cluster.threshold > 0
+        can_escrow = bool(self.placement.provers) and self.cluster.threshold > 0
         return ShareUse.ESCROW if self.needs_escrow and can_escrow else ShareUse.NOTHING
 
     @property
     def _lacks_shares(self) -> bool:
-        return not self.answers.key_shares and not self.site.check_mode
+        return not self.answers.key_shares and not self.run.check_mode
 
     @property
     def missing_for_proof(self) -> str:
@@ -120,10 +113,10 @@ class Plan:
             return ""
         if not self.cluster.threshold:
             return "the cluster has no recovery keys. The table below has the command that creates them"
-        if self.placement.place is Place.NOWHERE and self.site.is_in_pods:
-            return self.placement.reason
-        if self.placement.place is Place.NOWHERE:
+        if self.placement.place is Place.NOWHERE and not self.run.is_in_pods:
             return "no host runs the restore test. Use the playbook escrow_vault_snapshot"
+        if not self.placement.provers:
+            return self.placement.reason
         if self._lacks_shares:
             return f"it needs {self.cluster.threshold} recovery key shares. {_GIVE_SHARES}"
         return ""
@@ -136,10 +129,12 @@ class Plan:
     @property
     def needs_snapshot(self) -> bool:
         """Whether a new snapshot must be taken, even if no agent changes."""
-        # Without a Job, the controller takes this snapshot, and may have no access to the store.
-        if self.site.is_in_pods and not self.answers.target.applies and self.protection.history is None:
+        if not takes_snapshot(self.run, self.cluster):
             return False
-        repeats_proof = self.proves_again or bool(self.protection.standing.failures)
+        # Without a Job, the controller takes this snapshot, and may have no access to the store.
+        if self.run.is_in_pods and not self.answers.target.applies and self.protection.history is None:
+            return False
+        repeats_proof = self.run.settings.prove_again or bool(self.protection.standing.failures)
         if repeats_proof and not self.missing_for_proof:
             return True
         return self.changes_vault or bool(self.answers.key_shares) or self.protection.lacks_snapshot
@@ -147,49 +142,54 @@ class Plan:
     @property
     def is_watched(self) -> bool:
         """Whether a heartbeat service learns when the backups stop."""
-        site, kept = self.site, self.answers.kit.get(POD_HEARTBEAT)
-        has_heartbeat = site.settings.get("vault_snapshot_heartbeat") or any(map(agents.get_heartbeat, site.agents))
-        return bool(self.answers.heartbeat_url or has_heartbeat or kept)
+        if self.answers.heartbeat_url or self.pod_heartbeat or self.lost_heartbeat:
+            return True
+        return any(variables.get("vault_snapshot_heartbeat") for variables in self.run.merge_agents())
 
     @property
     def pod_heartbeat(self) -> str:
         """The heartbeat URL of a CronJob, or ""."""
-        return self.answers.heartbeat_url or self.answers.kit.get(POD_HEARTBEAT, "")
+        return self.answers.heartbeat_url or self.run.kit.get(POD_HEARTBEAT, "")
+
+    @property
+    def lost_heartbeat(self) -> Options:
+        """The heartbeat in the kit, if no host has an agent that remembers it."""
+        return {} if self.run.is_in_pods or self.run.installed_agents else dict(self.run.kit.get(HEARTBEAT, {}))
 
     @property
     def source(self) -> Host | None:
         """The host that takes the next snapshot."""
-        return find_source(self.site, self.cluster)
+        return find_source(self.run, self.cluster)
 
-    def describe(self) -> str:
+    def describe(self, weakenings: Sequence[str]) -> str:
         """Return the plan for the user."""
         title = f"Plan for {self.cluster.health.cluster_name} ({self.cluster.seal_type}):"
-        return "\n  - ".join([title, *self._iter_steps()])
+        return "\n  - ".join([title, *self._iter_steps(), *weakenings])
 
     def _iter_steps(self) -> Iterator[str]:
-        site, stores = self.site, self.answers.stores
+        run, stores = self.run, self.answers.stores
+        verifies = takes_snapshot(run, self.cluster)
         yield from _group([change.text for change in self.changes])
         if roles := self.protection.missing_roles:
             yield f"Issue a secret ID for the login {', and for '.join(roles)}"
-        labels = [storage.get_label(store) for store in stores]
-        where = ", ".join(host.name for host in site.agents) or "a CronJob"
+        labels = [store.label for store in stores]
+        where = ", ".join(host.name for host in run.agents) or "a CronJob"
         yield f"Take snapshots on {where} into {', '.join(labels)} {self._describe_schedule()}"
-        yield from self.answers.target.iter_steps()
-        yield from log_archive.describe(site)
+        yield from self.answers.target.iter_steps(runs_job=verifies)
+        yield from log_archive.describe(run, proves=verifies)
         if self.answers.heartbeat_url:
             yield "Call the heartbeat URL after each backup. It has just accepted a test call"
-        dropped = {label for host in site.agents for label in host.facts["added_stores"]} - set(labels)
+        dropped = {label for host in run.agents for label in host.agent.added_labels} - set(labels)
         yield from (f"Stop writing to {label}, whose snapshots stay" for label in sorted(dropped))
-        yield from site.second.describe(stores, site.agents) if site.second else ()
+        yield from run.second.describe(stores, run.agents) if run.second else ()
         yield from self._describe_proof()
         if self.needs_escrow and not self.missing_for_escrow:
             host = self.placement.provers[0]
             yield f"Make an escrow snapshot on {host}, in the same sandbox. The key shares stay in that host's memory"
-        if site.nodes:
-            saves_program = to_bool(site.settings.get("vault_protect_save_program", True))
-            programs = ", and their programs in the store" if saves_program else ""
+        if run.nodes:
+            programs = ", and their programs in the store" if run.settings.save_program else ""
             yield f"Save the servers' configuration in the kit, without their secrets{programs}"
-        yield f"Keep the recovery kit up to date in {site.kit_directory}"
+        yield f"Keep the recovery kit up to date in {run.settings.kit_directory}"
 
     def _describe_proof(self) -> Iterator[str]:
         placement, hosts = self.placement, ", ".join(self.placement.hosts)
@@ -206,15 +206,17 @@ class Plan:
             yield f"Prove a snapshot now, by restoring it on {next(iter(placement.provers), 'the controller')}"
 
     def _describe_schedule(self) -> str:
-        if self.site.agents and (own := self.site.settings.get("vault_snapshot_on_calendar")):
+        if self.run.is_in_pods:
+            own = self.answers.target.variables.get("vault_snapshot_kubernetes_schedule")
+        else:
+            own = self.source and self.run.merge_agent(self.source).get("vault_snapshot_on_calendar")
+        if own:
             return f"on the schedule {own}"
-        rpo = self.site.objective.snapshots
-        if rpo is None:
-            return "every night"
+        rpo = self.run.objective.snapshots or 0
         interval = get_interval(rpo)
         count, unit = (interval // 60, "minute") if interval < HOUR else (interval // HOUR, "hour")
         schedule = f"every {unit if count == 1 else f'{count} {unit}s'}"
-        return schedule if self.site.objective.log else f"{schedule}, so that at most {format_span(rpo)} are lost"
+        return schedule if self.run.objective.log else f"{schedule}, so that at most {format_span(rpo)} are lost"
 
     def iter_notes(self) -> Iterator[str]:
         """Yield what the user must know after the run."""
@@ -223,9 +225,9 @@ class Plan:
         yield from self.cluster.notes
         yield from self.placement.notes
         for store in self.answers.stores:
-            if store["type"] == "filesystem":
+            if store.is_directory:
                 yield (
-                    f"{storage.get_label(store)} is a directory on each node. Unless it is a mount from another "
+                    f"{store.label} is a directory on each node. Unless it is a mount from another "
                     "machine, the snapshots are lost with the nodes. A recovery needs this directory, or a copy, at "
                     "the same path on the controller."
                 )
@@ -237,25 +239,28 @@ class Plan:
         if self.missing_for_escrow:
             yield f"No current escrow snapshot protects you from the loss of the seal key: {self.missing_for_escrow}."
         if not self.is_watched:
-            rule = "an alert for the CronJob" if self.site.is_in_pods else "this collection's alert rules"
+            rule = "an alert for the CronJob" if self.run.is_in_pods else "this collection's alert rules"
             yield (
                 f"Nobody is notified if the backups stop, unless your Prometheus has {rule}. "
                 "Run this playbook again, and enter a heartbeat URL."
             )
-        if has_credentials(self.answers.stores[0]) and not self.answers.kit_key:
+        if self.answers.stores[0].has_credentials and not self.answers.kit_key:
             yield (
                 "The kit has the agent's key, which can also write and delete snapshots. To give it a key that only "
                 "reads, run this playbook with -e vault_kit_store_credentials=ask."
             )
 
 
-POD_HEARTBEAT = "vault_protect_heartbeat_url"
-"""The variable of the kit that keeps the heartbeat of a CronJob, which no host remembers."""
-
-
-def find_source(site: Site, cluster: Cluster) -> Host | None:
+def find_source(run: Run, cluster: Cluster) -> Host | None:
     """Return the host that takes the next snapshot."""
-    return min(site.agents, key=lambda host: not cluster.leads(host.name), default=None)
+    return min(run.agents, key=lambda host: not cluster.leads(host.name), default=None)
+
+
+def takes_snapshot(run: Run, cluster: Cluster) -> bool:
+    """Return False if vault_snapshot_verify forbids a snapshot in this run."""
+    source = find_source(run, cluster)
+    variables = source.variables if source else run.variables
+    return to_bool(variables.get("vault_snapshot_verify", True))
 
 
 def _group(texts: Sequence[str]) -> Iterator[str]:

@@ -8,43 +8,46 @@ from __future__ import annotations
 import os
 import platform
 import shutil
-from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
 
 from ..base.errors import ProtectionError, VaultError
 from ..offline import sandbox
+from ..stores.spec import StoreSpec
 from ..vault import approle
 from ..vault.client import VaultClient
 from ..vault.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ..vault.products import OPENBAO
-from . import access, agents, cronjob, log_archive, own_connection, proof, saved_agent, storage
+from . import access, log_archive, own_connection, proof
 from .access import Logins
+from .declaration import Options
 from .former_hosts import plan_cleanup
-from .host_plans import HostPlanner, ask_test_node, describe_pod_proof
+from .hosts.plans import HostPlanner, ask_test_node, describe_pod_proof
 from .kit_options import PREVIOUS, describe_kit
 from .observation import (
     LOGINS,
     Cluster,
     Protection,
     Reader,
-    check_site,
+    check_run,
     list_escrow_stores,
     observe_cluster,
     observe_protection,
 )
-from .placement import choose_placement
-from .plan import Answers, Plan, ShareUse, find_source
-from .pod_target import IMAGE, Target, choose_target
-from .questions import Interview
+from .placement import Placement, choose_placement
+from .plan import Answers, Plan, ShareUse, find_source, takes_snapshot
+from .pods.plan import CronJob, ProtectedCronJob
+from .pods.target import Target, choose_target
+from .questions import Interview, confirm
+from .run import Run
 from .sandbox_place import SandboxPlace, place_shamir_proof
-from .site import Site
-from .storage import Options
+from .storage import LOG_KEY
 from .store_choice import StoreChoice
-from .work import ControllerPlan, CronJob, Work
+from .weakening import list_weakenings
+from .work import ControllerPlan, HostPlan, Work
 
 _PLACEHOLDER = {"auth_method": "approle", "role_id": "new", "secret_id": "new"}
+_NO_SNAPSHOT = "vault_snapshot_verify is false, so this run takes no snapshot. Run it again after the first one"
 _SHARE_QUESTIONS = {
     ShareUse.PROOF: "Unseal key shares, to prove the snapshot",
     ShareUse.ESCROW: "An escrow snapshot lets the recovery key shares open every later snapshot without the seal "
@@ -60,97 +63,130 @@ class Preparation:
         done: the changes so far.
     """
 
-    def __init__(self, site: Site, client: VaultClient) -> None:
-        self.interview = Interview(site)
+    def __init__(self, run: Run, client: VaultClient) -> None:
+        self.interview = Interview(run)
         self.done: list[str] = []
-        self._site, self._reader = site, Reader(client, may_log_in=not site.check_mode)
+        self._run, self._reader = run, Reader(client, may_log_in=not run.check_mode)
         self._tester_problems: dict[str, str] = {}
 
     def run(self) -> Work:
         """Return the work that remains. Raises CustodesError."""
         plan = self._ask_optional(self._observe())
-        logins = {**plan.protection.logins, **dict.fromkeys(plan.protection.missing_roles, _PLACEHOLDER)}
+        logins = dict(plan.protection.logins) | dict.fromkeys(plan.protection.missing_roles, _PLACEHOLDER)
         # This raises the errors of the roles' variables and of the kit, before anything is changed.
-        result = self._describe(plan, logins, plan.protection.logins_since)
-        self._site.say(plan.describe())
-        return result if self._site.check_mode else self._apply(plan)
+        work = self._describe(plan, logins, plan.protection.logins_since)
+        weakenings = self._list_weakenings(plan, work)
+        self._run.say(plan.describe(weakenings))
+        if self._run.check_mode:
+            return work
+        if weakenings:
+            confirm(self._run, "weaken the backups as the plan says", str(plan.cluster.health.cluster_name))
+        return self._apply(plan)
 
     def _observe(self) -> Plan:
-        site, reader = self._site, self._reader
-        check_site(site, reader.admin)
-        cluster = observe_cluster(site, reader)
-        own_connection.check_client_certificates(reader.admin.connection, site.agents)
-        recovery_role = site.settings.get("vault_snapshot_recovery_role", get_role_path(RECOVERY))
-        changes = access.plan_objects(reader.admin, recovery_role, follows=site.second.follows if site.second else None)
+        run, reader = self._run, self._reader
+        check_run(run, reader.admin)
+        cluster = observe_cluster(run, reader)
+        own_connection.check_client_certificates(reader.admin.connection, run.agents)
+        changes = self._plan_objects()
         password, kit = self.interview.open_kit(str(cluster.health.cluster_id))
-        if site.is_in_kit:
-            site = self._site = saved_agent.recall(site, kit)
-        elif site.is_in_pods:
-            # A run without these variables must not take the pull secrets or the cloud identity from the CronJob.
-            saved = saved_agent.SavedAgent.from_kit(kit).variables
-            site = self._site = replace(site, settings={**saved, **site.settings})
-        log_archive.check(site, cluster)
-        answers = self._ask_required(cluster, password, kit)
-        protection = observe_protection(site, reader, cluster, answers.kit, answers.stores)
+        run = self._run = replace(run, kit=kit)
+        log_archive.check(run, cluster)
+        answers = self._ask_required(cluster, password)
+        protection = observe_protection(run, reader, cluster, answers.stores)
         if protection.lacks_canary and access.WRITE_CANARY not in changes:
             changes.append(access.WRITE_CANARY)
-        placement = choose_placement(site, cluster, answers.stores[0], self._tester_problems)
-        place, obstacle = SandboxPlace(), ""
-        if cluster.is_shamir:
-            place = place_shamir_proof(sandbox.find_obstacle(), site, cluster, answers.stores[0])
-            if not place.host:
-                obstacle = place.problem or self._find_controller_obstacle(cluster, protection, answers.stores[0])
-        cleanup = plan_cleanup(reader.admin, site, cluster)
-        changes += cleanup.changes
-        notes = [*cleanup.notes, *own_connection.iter_notes(reader.admin.connection, os.environ)]
-        return Plan(site, cluster, protection, answers, changes, placement, obstacle, notes, place)
+        placement = self._place_restore_test(cluster, protection, answers.stores[0])
+        place, obstacle = self._place_shamir_proof(cluster, protection, answers.stores[0])
+        cleanup = plan_cleanup(reader.admin, run, cluster)
+        notes = cleanup.notes + list(own_connection.iter_notes(reader.admin.connection, os.environ))
+        return Plan(run, cluster, protection, answers, changes + cleanup.changes, placement, obstacle, notes, place)
 
-    def _ask_required(self, cluster: Cluster, password: str, kit: Mapping[str, Any]) -> Answers:
-        site, interview = self._site, self.interview
-        choice = StoreChoice(site, interview, kit)
+    def _plan_objects(self) -> list[access.Change]:
+        run = self._run
+        variables = next(iter(run.merge_agents()), run.variables)
+        recovery_role = variables.get("vault_snapshot_recovery_role", get_role_path(RECOVERY))
+        follows = run.second.follows if run.second else None
+        return access.plan_objects(self._reader.admin, recovery_role, follows=follows)
+
+    def _ask_required(self, cluster: Cluster, password: str) -> Answers:
+        run, interview = self._run, self.interview
+        choice = StoreChoice(run, interview)
         stores, test_nodes = choice.find(), {}
-        for host in site.testers:
-            first_store = stores[0] if stores else {}
-            test_nodes[host.name], self._tester_problems[host.name] = ask_test_node(
-                interview, host, cluster, first_store
-            )
+        first_store = stores[0] if stores else StoreSpec({})
+        for host in run.testers:
+            node, problem = ask_test_node(run, interview, host, cluster, first_store)
+            test_nodes[host.name], self._tester_problems[host.name] = node, problem
         self._require_answers(is_enough_for_a_plan=bool(stores))
-        stores = [choice.check(store, cluster) for store in stores]
-        stores = log_archive.add_key(site, kit, stores)
-        interview.secrets += [store.get(storage.LOG_KEY) for store in stores]
+        stores = log_archive.add_key(run, [choice.check(store, cluster) for store in stores])
+        interview.secrets += [store.get(LOG_KEY) for store in stores]
         kit_key = choice.find_kit_key(stores)
-        target = choose_target(site, interview, stores) if site.is_in_pods else Target()
+        target = choose_target(run, interview, stores) if run.is_in_pods else Target()
         self._require_answers(is_enough_for_a_plan=True)
-        return Answers(password, kit, stores, kit_key, test_nodes, target)
+        return Answers(password, stores, kit_key, test_nodes, target)
 
     def _require_answers(self, *, is_enough_for_a_plan: bool) -> None:
         unanswered = self.interview.unanswered
         if not unanswered:
             return
         problem = f"There is no terminal for the questions. Set {'; '.join(unanswered)}."
-        if not (self._site.check_mode and is_enough_for_a_plan):
+        if not (self._run.check_mode and is_enough_for_a_plan):
             raise ProtectionError(problem)
-        self._site.say(problem)
+        self._run.say(problem)
         unanswered.clear()
 
-    def _find_controller_obstacle(self, cluster: Cluster, protection: Protection, store: Options) -> str:
+    def _list_weakenings(self, plan: Plan, work: Work) -> list[str]:
+        """Compare each agent with the installed one. If all of those are lost, the kit remembers their stores."""
+        run, lines = self._run, []
+        in_kit = [] if run.installed_agents else StoreChoice(run, self.interview).in_kit
+        earlier = {host.name: host.agent.deployed for host in run.agents} or {"": plan.answers.target.deployed}
+        for name, deployed in earlier.items():
+            agent = work.cronjob or work.hosts.get(name, HostPlan()).agent
+            # An agent without a retention keeps everything.
+            installed = [StoreSpec({"retention": {}}).merge(store) for store in deployed.destinations]
+            lines += list_weakenings(installed or in_kit, agent.settings.destinations if agent else [])
+        return list(dict.fromkeys(lines))
+
+    def _awaits_snapshot(self, cluster: Cluster, protection: Protection) -> bool:
+        """Whether a proof needs a new snapshot, which this run must not take."""
+        is_needed = bool(protection.missing_roles) or protection.lacks_snapshot
+        return is_needed and not takes_snapshot(self._run, cluster)
+
+    def _place_restore_test(self, cluster: Cluster, protection: Protection, store: StoreSpec) -> Placement:
+        placement = choose_placement(self._run, cluster, store, self._tester_problems)
+        return placement.without_proof(_NO_SNAPSHOT) if self._awaits_snapshot(cluster, protection) else placement
+
+    def _place_shamir_proof(
+        self, cluster: Cluster, protection: Protection, store: StoreSpec
+    ) -> tuple[SandboxPlace, str]:
+        """Return the place, and why this run cannot prove a snapshot there, or ""."""
+        if not cluster.is_shamir:
+            return SandboxPlace(), ""
+        if self._awaits_snapshot(cluster, protection):
+            return SandboxPlace(), _NO_SNAPSHOT
+        place = place_shamir_proof(sandbox.find_obstacle(), self._run, cluster, store)
+        if place.host:
+            return place, ""
+        return place, place.problem or self._find_controller_obstacle(cluster, protection, store)
+
+    def _find_controller_obstacle(self, cluster: Cluster, protection: Protection, store: StoreSpec) -> str:
         if protection.history is None:
-            return f"the controller needs its own access to {storage.get_label(store)}"
-        if store.get("age_recipients") and not store.get("age_identity"):
+            return f"the controller needs its own access to {store.label}"
+        if store.lacks_age_identity:
             return "the controller needs age_identity in vault_store to decrypt the snapshot"
         if not cluster.pod_obstacle:
             return ""
-        source = find_source(self._site, cluster)
+        source = find_source(self._run, cluster)
         return proof.find_obstacle(cluster.health.product, source.facts if source else None)
 
     def _ask_optional(self, plan: Plan) -> Plan:
         """Without a terminal, these questions count as skipped."""
-        site, answers = self._site, plan.answers
-        if site.check_mode:
+        run, answers = self._run, plan.answers
+        if run.check_mode:
             return plan
-        sources = (site.settings, *(host.variables for host in site.agents))
-        has_decided = any("vault_snapshot_heartbeat" in variables for variables in sources)
-        if (site.agents or site.is_in_pods) and not plan.is_watched and not has_decided:
+        agents = run.merge_agents()
+        has_decided = any("vault_snapshot_heartbeat" in variables for variables in (run.variables, *agents))
+        if agents and not plan.is_watched and not has_decided:
             answers = replace(answers, heartbeat_url=self.interview.ask_heartbeat(answers.stores))
         if question := _SHARE_QUESTIONS.get(plan.share_use):
             if plan.sandbox.host:
@@ -159,15 +195,15 @@ class Preparation:
         return replace(plan, answers=answers)
 
     def _apply(self, plan: Plan) -> Work:
-        site, reader = self._site, self._reader
+        run, reader = self._run, self._reader
         for change in plan.changes:
             access.apply(reader.admin, change)
             self.done.append(change.text)
         if plan.changes and not plan.cluster.peer_count:
             # The backup's login exists now, and can read what the administrator may not.
-            cluster = observe_cluster(site, reader)
-            log_archive.check(site, cluster)
-            placement = choose_placement(site, cluster, plan.answers.stores[0], self._tester_problems)
+            cluster = observe_cluster(run, reader)
+            log_archive.check(run, cluster)
+            placement = self._place_restore_test(cluster, plan.protection, plan.answers.stores[0])
             plan = replace(plan, cluster=cluster, placement=placement)
         logins = self._issue_logins(plan)
         times = [
@@ -182,8 +218,8 @@ class Preparation:
             for role in plan.protection.missing_roles:
                 issued[role] = access.issue_login(admin, role)
                 self.interview.secrets.append(issued[role]["secret_id"])
-            logins = {**plan.protection.logins, **issued}
-            if issued or log_archive.keep_key(plan.answers.kit, plan.answers.stores):
+            logins = dict(plan.protection.logins) | issued
+            if issued or log_archive.keep_key(plan.run.kit, plan.answers.stores):
                 self._save_logins(plan, logins)
         except BaseException:
             for role, login in issued.items():
@@ -195,42 +231,44 @@ class Preparation:
 
     def _save_logins(self, plan: Plan, logins: Logins) -> None:
         kit = describe_kit(plan, logins, self._reader.admin.connection, {})
-        if plan.answers.kit:
+        if plan.run.kit:
             # Until the agents have changed, the snapshots are where the existing kit says.
             new = {name: value for name, value in kit["variables"].items() if name in (*LOGINS.values(), PREVIOUS)}
-            new.update(log_archive.keep_key(plan.answers.kit, plan.answers.stores))
-            kit["variables"] = {**plan.answers.kit, **new}
-        self._site.write_kit(plan.answers.password, kit)
+            new.update(log_archive.keep_key(plan.run.kit, plan.answers.stores))
+            kit["variables"] = dict(plan.run.kit) | new
+        self._run.write_kit(plan.answers.password, kit)
 
     @property
     def _admin(self) -> Options:
         """The options with which the controller reaches the leader and logs in."""
         connection = self._reader.admin.connection
         tls = {name: value for name in ("ca_cert", "tls_server_name") if (value := getattr(connection, name))}
-        return {**self._site.admin, **tls, "url": connection.url}
+        return self._run.admin | tls | {"url": connection.url}
 
     def _describe(self, plan: Plan, logins: Logins, logins_since: int) -> Work:
         """Return the input of the hosts, of the proof, of the kit and of the assessment."""
-        site, answers = self._site, plan.answers
-        has_agents = all(map(agents.list_installed, site.agents))
-        job = self._describe_cronjob(plan, logins) if site.is_in_pods else None
+        run, answers = self._run, plan.answers
+        has_agents = all(host.agent.destinations for host in run.agents)
+        job = self._describe_cronjob(plan, logins) if run.is_in_pods else None
         hosts = HostPlanner(plan, self._admin, logins, logins_since).describe()
         controller = ControllerPlan(
             kit=describe_kit(plan, logins, self._reader.admin.connection, hosts),
-            kit_directory=site.kit_directory,
+            kit_directory=run.settings.kit_directory,
             kit_password=answers.password,
             connection=self._admin,
-            stores=list(answers.stores),
-            escrow_stores=list_escrow_stores(site, answers.kit),
-            rpo=site.objective.seconds,
-            nodes=[host.name for host in site.nodes],
-            agents=[host.name for host in site.agents],
-            notes=[*plan.iter_notes(), *([job.next_step] if job and not job.applies else [])],
+            stores=list(map(dict, answers.stores)),
+            escrow_stores=list(map(dict, list_escrow_stores(run))),
+            rpo=run.objective.seconds,
+            nodes=[host.name for host in run.nodes],
+            agents=[host.name for host in run.agents],
+            notes=list(plan.iter_notes()),
         )
+        if job and not job.applies:
+            controller.notes.append(job.describe_next_step())
         return Work(
-            changed=plan.changes_vault or (site.check_mode and not has_agents),
+            changed=plan.changes_vault or (run.check_mode and not has_agents),
             # In check mode, no agent can be examined whose logins and files do not exist yet.
-            continues=not site.check_mode or (has_agents and not plan.changes_vault),
+            continues=not run.check_mode or (has_agents and not plan.changes_vault),
             needs_snapshot=plan.needs_snapshot,
             hosts=hosts,
             cronjob=job,
@@ -239,13 +277,10 @@ class Preparation:
         )
 
     def _describe_cronjob(self, plan: Plan, logins: Logins) -> CronJob:
-        site, answers = self._site, plan.answers
-        settings = {**site.settings, IMAGE: answers.target.image}
-        connection, heartbeat_url = self._reader.admin.connection, plan.pod_heartbeat
-        job = cronjob.plan_cronjob(settings, connection, answers.stores, logins.get(SNAPSHOT, {}), heartbeat_url)
-        job.variables.update(vault_rpo=site.rpo, vault_product=plan.cluster.health.product or "vault")
-        agents.check_extra_variables(job.variables, site.extra)
-        return replace(job, applies=answers.target.applies, installed=answers.target.installed)
+        target, connection = plan.answers.target, self._reader.admin.connection
+        combined = ProtectedCronJob(target.variables, target.deployed, connection, logins.get(SNAPSHOT, {}))
+        job = combined.specify(plan.answers.stores, plan.pod_heartbeat, plan.cluster.health.product or "vault")
+        return replace(job, applies=target.applies)
 
     @staticmethod
     def _describe_proof(plan: Plan, login: access.Login, logins_since: int) -> Options:
@@ -254,15 +289,15 @@ class Preparation:
         fits = source and source.facts["machine"] == f"{platform.system()} {platform.machine()}"
         remote = source.facts["server"].get("program", "") if source and fits and not shutil.which(name) else ""
         host = plan.sandbox.host or source
-        return {
+        request = {
             "host": host.name if host else "localhost",
             "runs_on_host": plan.sandbox.host is not None,
-            "store": plan.answers.stores[0],
+            "store": dict(plan.answers.stores[0]),
             "login": login,
             "logins_since": logins_since,
             "programs": [remote, name],
             "key_shares": list(plan.answers.key_shares) if plan.share_use is ShareUse.PROOF else [],
             "missing": plan.missing_for_proof,
-            "again": plan.proves_again,
-            **describe_pod_proof(plan),
+            "again": plan.run.settings.prove_again,
         }
+        return request | describe_pod_proof(plan)

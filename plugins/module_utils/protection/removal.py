@@ -14,15 +14,16 @@ from ..vault import approle
 from ..vault.client import VaultClient
 from ..vault.health import read_health
 from ..vault.own_objects import AUTH_MOUNT, KV_MOUNT, MARK, ROLES, get_policy_name, get_role_path
-from . import access, pod_job
-from .agent_settings import to_bool
-from .cronjob import APPLY
+from . import access
 from .nodes import Host
 from .observation import check_hosts, check_namespace
-from .pod_target import describe_place, open_kubectl
-from .site import Site
+from .pods import job
+from .pods.manifest import NAME
+from .pods.target import describe_place, open_for_cronjob
+from .questions import confirm
+from .run import Run
+from .settings import to_bool
 
-CONFIRM = "vault_protect_confirm"
 _KEPT = "The snapshots and the recovery kit stay, and the kit still recovers those snapshots."
 
 
@@ -43,16 +44,16 @@ class Removal:
     notes: list[str] = field(default_factory=list)
 
 
-def plan_removal(site: Site, client: VaultClient) -> Removal:
+def plan_removal(run: Run, client: VaultClient) -> Removal:
     """Return the plan once the user has confirmed it. This changes nothing. Raises CustodesError."""
-    check_hosts(site)
+    check_hosts(run)
     check_namespace(client)
-    hosts = filter(_has_agent, (*site.nodes, *site.agents, *site.testers))
-    removal = Removal({host.name: host.variables.get("vault_snapshot_name", "") for host in hosts})
+    hosts = filter(_has_agent, (*run.nodes, *run.agents, *run.testers))
+    removal = Removal({host.name: run.merge_agent(host).get("vault_snapshot_name", "") for host in hosts})
     _add_logins(removal, client)
     _add_policies(removal, client)
     _add_canary(removal, client)
-    steps = _add_cronjob(removal, site) if site.is_in_pods else []
+    steps = _add_cronjob(removal, run) if run.is_in_pods else []
     cluster = str(read_health(client, use_token=False).cluster_name)
     if not (removal.hosts or removal.objects or removal.resources):
         removal.notes.append(f"{cluster} has no agent and no object that protect_vault would remove.")
@@ -62,10 +63,10 @@ def plan_removal(site: Site, client: VaultClient) -> Removal:
         access.require_permissions(client, needed)
     steps += [f"Remove the agent from {', '.join(removal.hosts)}"] if removal.hosts else []
     steps += [f"Delete {name}" for name in removal.objects.values()]
-    site.say("\n  - ".join([f"Plan to END THE BACKUPS of {cluster}. {_KEPT}", *steps]))
-    if not site.check_mode:
-        _confirm(site, cluster)
-        removal.notes += _iter_next_steps(site, cluster)
+    run.say("\n  - ".join([f"Plan to END THE BACKUPS of {cluster}. {_KEPT}", *steps]))
+    if not run.check_mode:
+        confirm(run, "end the backups", cluster)
+        removal.notes += _iter_next_steps(run, cluster)
     return removal
 
 
@@ -74,20 +75,20 @@ def _has_agent(host: Host) -> bool:
     return any(host.facts["configs"].values()) or ADDED_STORES in host.facts["files"]
 
 
-def _add_cronjob(removal: Removal, site: Site) -> list[str]:
+def _add_cronjob(removal: Removal, run: Run) -> list[str]:
     """Return the lines of the plan."""
     by_hand = "Delete the snapshot CronJob of protect_vault, its ConfigMaps and its Secret yourself."
-    if not to_bool(site.settings.get(APPLY, True)):
+    if run.settings.apply is not None and not to_bool(run.settings.apply):
         removal.notes.append(by_hand)
         return []
-    kubectl = open_kubectl(site.admin["kubernetes"], site.settings)
+    kubectl = open_for_cronjob(run)
     try:
-        installed = pod_job.list_installed(kubectl)
+        installed = job.list_installed(kubectl)
     except (KubectlError, ProtectionError) as error:
         removal.notes.append(f"{by_hand} {error}")
         return []
     removal.resources = installed
-    if installed and f"secret/{pod_job.NAME}" not in installed:
+    if installed and f"secret/{NAME}" not in installed:
         removal.notes.append("The CronJob's Secret stays, because it may be your own. Delete it if nothing needs it.")
     return [f"Delete in {describe_place(kubectl)}: {', '.join(installed)}"] if installed else []
 
@@ -127,16 +128,8 @@ def _add_canary(removal: Removal, client: VaultClient) -> None:
     removal.objects[f"sys/mounts/{KV_MOUNT}"] = f"the mount {KV_MOUNT}/, with {content}"
 
 
-def _confirm(site: Site, cluster: str) -> None:
-    answer = site.settings.get(CONFIRM) or site.ask(f"To end the backups, type the cluster's name ({cluster})", False)
-    if answer is None:
-        raise ProtectionError(f"There is no terminal for the confirmation. Add -e {CONFIRM}={cluster}.")
-    if str(answer).strip() != cluster:
-        raise ProtectionError(f"The confirmation is not the cluster's name, {cluster}.")
-
-
-def _iter_next_steps(site: Site, cluster: str) -> Iterator[str]:
+def _iter_next_steps(run: Run, cluster: str) -> Iterator[str]:
     yield f"{cluster} has no backups now. {_KEPT}"
     yield "Remove the heartbeat check and the alerts of these backups, if you have any."
-    if site.second and (outdated := site.second.sites["record"]["outdated"]):
+    if run.second and (outdated := run.second.sites["record"]["outdated"]):
         yield f"The outdated hosts {', '.join(outdated)} keep their agents. Run this again when they are back."

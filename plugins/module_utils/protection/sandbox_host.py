@@ -18,11 +18,10 @@ from ..node.agent_environment import INTERPRETER
 from ..offline.local_server import LocalServer, run_program
 from ..offline.node_options import NodeOptions
 from ..offline.sandbox import find_obstacle
-from ..stores.options import parse_stores
-from . import storage
+from ..stores.spec import StoreSpec, read_stores
+from .declaration import Options
 from .host import Facts, inspect_host
 from .sandbox_place import Candidate, judge_node
-from .storage import Options
 
 _OPERATORS_OPTIONS = (
     *("key_shares", "restored_role_id", "restored_secret_id", "restored_mount_point", "restore_timeout", "namespace"),
@@ -49,9 +48,9 @@ class SandboxHost:
         return read_config(f"{self.directory}/{file}", os.environ)
 
     @property
-    def _stores(self) -> list[Options]:
+    def _stores(self) -> list[StoreSpec]:
         key = "destinations" if self.is_node else "stores"
-        return parse_stores(self._config[key], key)
+        return read_stores(self._config[key], key)
 
     @property
     def server(self) -> LocalServer:
@@ -86,16 +85,17 @@ class SandboxHost:
 
     def adapt_stores(self, stores: Sequence[Mapping[str, Any]]) -> list[Options]:
         """Return the stores with the agent's access, where it has one. The operator's may need the controller."""
-        known, adapted = [*self._stores, *map(locate_escrow, self._stores)], []
+        known = self._stores + [StoreSpec(locate_escrow(store)) for store in self._stores]
+        adapted = []
         for store in stores:
-            own = storage.find_same(store, known)
+            own = StoreSpec(store).find_in(known)
             if store["type"] == "filesystem" and not own:
                 raise RestoredNodeError(
                     f"Cannot use the directory {store['path']}, because it is not a store of this host's agent. "
                     "Nothing was started. Use a store of the agent, or a controller with a sandbox."
                 )
             kept = {name: value for name, value in store.items() if value and name.startswith(("age_", "object_lock"))}
-            adapted.append({**(own or store), **kept})
+            adapted.append(dict(own or store) | kept)
         return adapted
 
     @property

@@ -41,8 +41,8 @@ from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.health import read_health
 from . import proof
+from .declaration import Options
 from .sandbox_host import BorrowingHost, SandboxHost
-from .storage import Options
 
 ANSWER = "custodes-answer:"
 """Begins the line of the answer. A login script can print other lines."""

@@ -12,12 +12,11 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ..offline.sandbox import NO_BUBBLEWRAP
-from .agent_settings import to_bool
+from ..stores.spec import StoreSpec
 from .host import Facts
 from .observation import Cluster
 from .placement import ON_NODES, find_server_obstacle
-from .site import Site
-from .storage import Options
+from .run import Run
 
 
 class Candidate(NamedTuple):
@@ -72,7 +71,7 @@ def choose_place(controller_obstacle: str, candidates: Sequence[Candidate], *, a
     return SandboxPlace(None, controller_obstacle, problem)
 
 
-def judge_node(name: str, facts: Facts, store: Options, *, is_standby: bool, is_only_node: bool) -> Candidate:
+def judge_node(name: str, facts: Facts, store: StoreSpec, *, is_standby: bool, is_only_node: bool) -> Candidate:
     """Return a Vault node as a candidate."""
     if not is_standby and not is_only_node:
         return Candidate(name, "it is not a standby")
@@ -80,12 +79,14 @@ def judge_node(name: str, facts: Facts, store: Options, *, is_standby: bool, is_
     return Candidate(name, obstacle, lacks_bubblewrap=facts["sandbox_obstacle"] == NO_BUBBLEWRAP)
 
 
-def place_shamir_proof(controller_obstacle: str, site: Site, cluster: Cluster, store: Options) -> SandboxPlace:
+def place_shamir_proof(controller_obstacle: str, run: Run, cluster: Cluster, store: StoreSpec) -> SandboxPlace:
     """Return the place for protect_vault. With a Shamir seal, only the nodes get an agent."""
-    agents, candidates = [host.name for host in site.agents], []
-    for host in site.nodes:
+    agents, candidates = [host.name for host in run.agents], []
+    for host in run.nodes:
         health = cluster.nodes.get(host.name)
         if health and health.serving and host.name in agents:
-            role = {"is_standby": not cluster.leads(host.name), "is_only_node": cluster.has_one_node}
-            candidates.append(judge_node(host.name, host.facts, store, **role))
-    return choose_place(controller_obstacle, candidates, allows_nodes=to_bool(site.settings.get(ON_NODES, True)))
+            is_standby, is_only_node = not cluster.leads(host.name), cluster.has_one_node
+            candidates.append(
+                judge_node(host.name, host.facts, store, is_standby=is_standby, is_only_node=is_only_node)
+            )
+    return choose_place(controller_obstacle, candidates, allows_nodes=run.settings.test_on_nodes)

@@ -14,11 +14,12 @@ from ..kit.namespace import CHART, SECRET, VALUES, SavedNamespace
 from ..net import helm
 from ..net.kubernetes_objects import get_field
 from ..stores.credentials import CREDENTIALS
-from ..stores.options import parse_stores
+from ..stores.spec import StoreSpec, read_stores
 from ..vault.statefulset import open_statefulset
-from . import pod_job, storage
-from .site import KIT_KEY
-from .storage import Options
+from .declaration import Options
+from .pods.manifest import NAME
+from .saved_agent import KIT_KEY
+from .storage import name_secret
 
 _BY_NAME = {
     "serviceAccountName": "ServiceAccount",
@@ -48,7 +49,7 @@ def capture(
     pods, cronjob = open_statefulset(kit["variables"]["vault_recovery_kubernetes"]), parse(manifest)
     live = pods.kubectl.get(f"statefulset/{pods.name}", schema=dict) or {}
     # The user's own Secret may have keys that the kit does not know.
-    included = [*cronjob, secret] if secret["metadata"]["name"] == pod_job.NAME else cronjob
+    included = [*cronjob, secret] if secret["metadata"]["name"] == NAME else cronjob
     saved = SavedNamespace(
         namespace=pods.kubectl.namespace,
         statefulset=pods.name,
@@ -89,10 +90,9 @@ def _add_release(saved: SavedNamespace, release: Mapping[str, Any], needs: list[
     return replace(saved, chart=f"{metadata['name']}-{metadata['version']}", obstacle=obstacle, needs=needs)
 
 
-def drop_key(entries: Mapping[str, str], store: Options) -> dict[str, str]:
+def drop_key(entries: Mapping[str, str], store: StoreSpec) -> dict[str, str]:
     """Return the entries of the CronJob's Secret without the credentials of a store."""
-    dropped: dict[str, str] = {}
-    storage.for_agent({**store, **dict.fromkeys(CREDENTIALS, "any")}, dropped)
+    dropped = [name_secret(store, option) for option in CREDENTIALS]
     return {name: value for name, value in entries.items() if name not in dropped}
 
 
@@ -100,7 +100,7 @@ def withhold_key(secret: Options, variables: Mapping[str, Any]) -> Options:
     """Return the Secret as the kit keeps it. A kit that has a key for reading must not get the key that writes."""
     if not variables.get(KIT_KEY):
         return secret
-    store = parse_stores(variables["vault_recovery_store"], "vault_recovery_store")[0]
+    store = read_stores(variables["vault_recovery_store"], "vault_recovery_store")[0]
     return {**secret, "stringData": drop_key(secret["stringData"], store)}
 
 

@@ -18,7 +18,7 @@ from ..vault import auth
 from ..vault.connection import Connection
 from ..vault.health import read_health, read_peers
 from .access import choose_assessment_login
-from .storage import Options
+from .declaration import Options
 
 
 def combine(results: Mapping[str, Mapping[str, Any]], earlier: SavedServers) -> SavedServers:

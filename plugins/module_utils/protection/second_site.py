@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..base.errors import ProtectionError
+from ..stores.spec import StoreSpec
 from ..vault.active_site import Sites
 from ..vault.sites import SiteRecord, get_other, must_stay_stopped
-from . import agents
+from .declaration import Options
 from .nodes import Host
-from .storage import Options
 
 
 @dataclass(frozen=True, repr=False)
@@ -76,11 +76,10 @@ class SecondSite:
     def recall(self, host: Host) -> Options:
         """Return the kit's variables of a stopped host: from the inventory, the site record, the agent and the kit."""
         record: SiteRecord = self.sites["records"].get(host.name) or {}
-        agent = host.facts.get("configs", {}).get("snapshot", {}).get("vault") or {}
         address = host.configured_address if host.variables.get("vault_api_addr") else ""
         known = self.in_kit.get(host.name, {})
         return describe_server(
-            address or known.get("vault_api_addr") or agent.get("url"),
+            address or known.get("vault_api_addr") or host.agent.login.get("url"),
             {
                 "service": record.get("service") or known.get("vault_recovery_service"),
                 "data_path": record.get("data_path") or known.get("vault_recovery_data_path"),
@@ -96,21 +95,15 @@ class SecondSite:
 
     def plan_records(self) -> dict[str, Options]:
         """Return a site record for each running host that has none."""
-        return {
-            host.name: {
-                **self.sites["record"],
-                "site": self._get_site(host.name),
-                **{
-                    name: value
-                    for name, value in host.facts["server"].items()
-                    if name in ("service", "data_path") and value
-                },
-            }
-            for host in self.running
-            if self.sites["records"].get(host.name, {}) is None
-        }
+        records = {}
+        for host in self.running:
+            if self.sites["records"].get(host.name, {}) is None:
+                server: Mapping[str, Any] = host.facts["server"]
+                found = {name: server[name] for name in ("service", "data_path") if server.get(name)}
+                records[host.name] = dict(self.sites["record"], site=self._get_site(host.name)) | found
+        return records
 
-    def describe(self, stores: Sequence[Options], hosts: Sequence[Host]) -> Iterator[str]:
+    def describe(self, stores: Sequence[StoreSpec], hosts: Sequence[Host]) -> Iterator[str]:
         """Yield the lines of the plan. `hosts` are those that get the agent."""
         standby, outdated = get_other(self.sites["active"]).upper(), self.sites["record"]["outdated"]
         if names := ", ".join(self.plan_records()):
@@ -130,10 +123,10 @@ class SecondSite:
             yield f"Stage each new snapshot on {', '.join(mirrors)}, for a failover to site {standby}"
 
 
-def has_bucket(stores: Sequence[Options], hosts: Sequence[Host]) -> bool:
+def has_bucket(stores: Sequence[StoreSpec], hosts: Sequence[Host]) -> bool:
     """Return whether the agents on these hosts write to a store that another site can certainly read."""
-    own = [store for host in hosts for store in agents.list_own_stores(host)]
-    return any(store["type"] != "filesystem" for store in (*stores, *own))
+    own = [store for host in hosts for store in host.list_own_stores(host.agent)]
+    return not all(store.is_directory for store in (*stores, *own))
 
 
 def describe_server(url: str | None, server: Mapping[str, Any]) -> Options:

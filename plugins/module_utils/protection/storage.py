@@ -1,98 +1,122 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare and merge the options of stores, and describe them for the nodes and for the kit."""
+"""Describe a store for its users: an agent, the controller and a recovery."""
 
 from __future__ import annotations
 
 import hashlib
 import os
-import re
 from collections.abc import Mapping, Sequence
-from typing import Any, Optional
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
 
-from ..agent.config import use_agent_proxies
-from ..base.errors import ProtectionError
-from ..stores.credentials import CREDENTIALS, has_credentials
+from ..agent.config import CREDENTIAL_SUFFIX, use_agent_proxies
+from ..kit.content import read_certificates
+from ..stores.credentials import CREDENTIALS
 from ..stores.options import BACKUP_OPTIONS
-from ..stores.s3_client import format_label
-
-Options = dict[str, Any]
+from ..stores.spec import StoreSpec
+from .declaration import Options
+from .host import list_credentials
 
 LOG_KEY = "log_key"
-_HIDDEN_FROM_SERVICE = r"/(home|root|tmp|var/tmp|run/user)(/|$)"
+HEARTBEAT_URL = "heartbeat-url"
+"""The credential with a heartbeat URL from the prompt or from the kit."""
 _RECOVERY_IGNORES = {*BACKUP_OPTIONS, "max_mib_per_second", "object_lock_mode", "object_lock_days", "age_identity"}
 
 
-def get_label(store: Mapping[str, Any]) -> str:
-    """Return the place of a store, without its server."""
-    if store["type"] == "filesystem":
-        return os.path.normpath(str(store["path"]))
-    scheme = {"gcs": "gs", "azure": "az"}.get(store["type"], "s3")
-    return scheme + format_label({**store, "bucket": store.get("bucket") or store.get("container")})[2:]
+@dataclass(repr=False)
+class Attachments:
+    """The secrets and the CA files that the configuration of an agent refers to.
+
+    Attributes:
+        directory: where the agent finds the files.
+        prefix: begins the names of the secrets of stores.
+    """
+
+    directory: str = "/etc/custodes"
+    prefix: str = ""
+    secrets: dict[str, str] = field(default_factory=dict)
+    files: dict[str, str] = field(default_factory=dict)
+
+    def add_ca(self, name: str, source: str) -> str:
+        """Add the certificates of a file on the controller, and return their path for the agent. Raises FileError."""
+        path = f"{self.directory}/{name}"
+        self.files[path] = read_certificates(Path(source)).decode()
+        return path
+
+    def add_connection(self, connection: Options) -> Options:
+        """Return a connection to Vault as a host uses it. Raises FileError."""
+        if not connection.get("ca_cert"):
+            return connection
+        return connection | {"ca_cert": self.add_ca("vault-ca.pem", connection["ca_cert"])}
+
+    def add_store(self, store: StoreSpec) -> StoreSpec:
+        """Return a store of the controller as a destination of an agent. Raises FileError."""
+        # A profile is one of the controller, and the private key must not be where the snapshots are made.
+        options = dict(store.without(("profile", "age_identity")))
+        for option in (*CREDENTIALS, LOG_KEY):
+            if options.get(option):
+                name = self.prefix + name_secret(store, option)
+                self.secrets[name] = options.pop(option)
+                options[option + CREDENTIAL_SUFFIX] = name
+        if options.get("ca_cert"):
+            options["ca_cert"] = self.add_ca(f"{get_short_name(store)}-ca.pem", options["ca_cert"])
+        return StoreSpec(options)
+
+    def add_heartbeat(self, url: str, stores: Sequence[StoreSpec]) -> Options:
+        """Return the agent's options for a heartbeat URL from the prompt."""
+        self.secrets[HEARTBEAT_URL] = url
+        return {"url_credential": HEARTBEAT_URL} | choose_heartbeat_proxy(url, stores, is_agent=True)
+
+    def select_secrets(self, config: Any, given: Mapping[str, str]) -> dict[str, str]:
+        """Return the secrets that a configuration refers to, and all that the user has given."""
+        names = sorted(set(list_credentials(config)).union(given))
+        return {name: self.secrets[name] for name in names if name in self.secrets}
 
 
-def find_same(store: Mapping[str, Any], others: Sequence[Options]) -> Optional[Options]:
-    """Return the first of the others that is this store. Credentials never go to another server than their own."""
-    for other in others:
-        endpoint = other.get("endpoint_url")
-        if get_label(other) == get_label(store) and store.get("endpoint_url", endpoint) == endpoint:
-            return other
-    return None
-
-
-def merge(known: Mapping[str, Any], given: Mapping[str, Any]) -> Options:
-    """Return the given options over the known ones. New credentials replace all known credentials."""
-    replaced = CREDENTIALS if has_credentials(given) else ()
-    return {**{name: value for name, value in known.items() if name not in replaced}, **given}
-
-
-def needs_optional_packages(store: Mapping[str, Any]) -> bool:
-    """Return whether an agent needs the packages of optional.lock for this store."""
-    return store["type"] in ("gcs", "azure") or any(name.startswith("age_") for name in store)
-
-
-def check_directory(store: Mapping[str, Any]) -> None:
-    """Raise ProtectionError unless the agent can use this path."""
-    if not os.path.isabs(store["path"]) or re.match(_HIDDEN_FROM_SERVICE, store["path"]):
-        raise ProtectionError(
-            f"Cannot use {store['path']} as a store: it is a directory on the nodes, and must be an absolute path "
-            "outside of /home, /root, /tmp and /var/tmp, which the agent cannot see. Use a path such as /mnt/backups."
-        )
-
-
-def for_agent(store: Mapping[str, Any], credentials: dict[str, str]) -> Options:
-    """Return the options for an agent's configuration, and add their secrets to `credentials`."""
-    # A profile is one of the controller, and the private key must not be where the snapshots are made.
-    options = {name: value for name, value in store.items() if name not in ("profile", "age_identity")}
-    for option in (name for name in (*CREDENTIALS, LOG_KEY) if options.get(name)):
-        name = f"{get_short_name(store)}-{option.replace('_', '-')}"
-        options[f"{option}_credential"], credentials[name] = name, options.pop(option)
-    return options
+def resolve(options: Mapping[str, Any], credentials: Mapping[str, str]) -> Options:
+    """Return options of an agent with the known credentials in place of their names."""
+    resolved = dict(options)
+    for option, name in options.items():
+        if option.endswith(CREDENTIAL_SUFFIX):
+            del resolved[option]
+            if name in credentials:
+                resolved[option.removesuffix(CREDENTIAL_SUFFIX)] = credentials[name]
+    return resolved
 
 
 def select_log_key(destination: Mapping[str, Any]) -> Options:
     """Return the option that gives an agent the key of the log archive, or {}."""
-    return {name: destination[name] for name in (LOG_KEY, f"{LOG_KEY}_credential") if destination.get(name)}
+    return {name: destination[name] for name in (LOG_KEY, LOG_KEY + CREDENTIAL_SUFFIX) if destination.get(name)}
 
 
-def get_short_name(store: Mapping[str, Any]) -> str:
+def get_short_name(store: StoreSpec) -> str:
     """Return a stable name for the files of a store on a host."""
-    return f"store-{hashlib.sha256(get_label(store).encode()).hexdigest()[:8]}"
+    return f"store-{hashlib.sha256(store.label.encode()).hexdigest()[:8]}"
 
 
-def for_controller(store: Mapping[str, Any]) -> Options:
+def name_secret(store: StoreSpec, option: str) -> str:
+    """Return the name of the credential with an option of a store."""
+    return f"{get_short_name(store)}-{option.replace('_', '-')}"
+
+
+def for_controller(store: StoreSpec) -> StoreSpec:
     """Return a host's destination without the options that refer to files of that host."""
-    skipped = ("profile", *(() if os.path.exists(store.get("ca_cert") or "") else ("ca_cert",)))
-    return {name: value for name, value in store.items() if name not in skipped and not name.endswith("_credential")}
+    skipped = [name for name in store if name.endswith(CREDENTIAL_SUFFIX)]
+    skipped.append("profile")
+    if not os.path.exists(store.get("ca_cert") or ""):
+        skipped.append("ca_cert")
+    return store.without(skipped)
 
 
-def for_recovery(store: Mapping[str, Any]) -> Options:
+def for_recovery(store: StoreSpec) -> StoreSpec:
     """Return the options with which a recovery reads a store."""
-    return {name: value for name, value in store.items() if name == "type" or name not in _RECOVERY_IGNORES}
+    return store.without(_RECOVERY_IGNORES - {"type"})
 
 
-def choose_heartbeat_proxy(url: str, stores: Sequence[Options], *, is_agent: bool) -> Options:
+def choose_heartbeat_proxy(url: str, stores: Sequence[StoreSpec], *, is_agent: bool) -> Options:
     """Return the option with which a heartbeat URL from the prompt uses the proxy of the first store, or {}."""
     store = dict(stores[0])
     if is_agent:

@@ -13,21 +13,23 @@ from typing import Any, NamedTuple
 from ..base.errors import ProtectionError
 from ..base.secret_values import clean_secrets
 from ..kit.store_access import VARIABLE
-from ..stores.credentials import CREDENTIALS, QUESTIONS, has_credentials
-from ..stores.options import parse_stores
+from ..stores.credentials import CREDENTIALS, QUESTIONS
+from ..stores.spec import StoreSpec, read_stores
 from ..vault.connection import Connection
 from ..vault.login_history import LoginHistory
 from ..vault.own_objects import RECOVERY, RESTORE_TEST
-from . import log_archive, saved_agent, storage
+from . import log_archive
 from .access import SPARE
-from .host_plans import HostPlanner
+from .declaration import Options
+from .hosts.plans import HostPlanner
 from .kit_options import PREVIOUS, describe_kit
 from .observation import LOGINS, Cluster, Protection, Reader, check_hosts, observe_cluster
 from .placement import choose_placement
 from .plan import Answers, Plan
 from .questions import Interview
-from .site import DEFAULT_RPO, KIT_KEY, Site
-from .storage import Options
+from .run import Run
+from .saved_agent import KIT_KEY, SavedAgent
+from .settings import DEFAULT_RPO
 from .store_choice import StoreChoice
 from .work import HostPlan
 
@@ -66,7 +68,7 @@ def list_gaps(kit: Mapping[str, Any], *, has_writing_key: bool = False) -> list[
     # A CronJob keeps its own login.
     has_login = kit.get(LOGINS[SPARE]) or kit.get("vault_recovery_kubernetes")
     gaps = [] if has_login else [Gap.SPARE_LOGIN]
-    needs_key = kit.get(KIT_KEY) and saved_agent.SavedAgent.from_kit(kit).has_key
+    needs_key = kit.get(KIT_KEY) and SavedAgent.from_kit(kit).has_key
     if needs_key and not has_writing_key:
         gaps.append(Gap.WRITING_KEY)
     return gaps
@@ -77,8 +79,8 @@ def choose_keys(kit: Mapping[str, Any], given: Mapping[str, Any], ask: Callable[
 
     `given` has the variables of this run. Its store has another key than the kit's if that key was refused.
     """
-    saved = parse_stores(kit.get(_STORE), _STORE)[0]
-    used = storage.find_same(saved, parse_stores(given.get(_STORE), _STORE)) or saved
+    saved = read_stores(kit.get(_STORE), _STORE)[0]
+    used = saved.find_in(read_stores(given.get(_STORE), _STORE)) or saved
     key = _select_key(used)
     is_renewed = key != _select_key(saved)
     # An exported or temporary key is the operator's own, and must not stay on the hosts.
@@ -90,37 +92,37 @@ def choose_keys(kit: Mapping[str, Any], given: Mapping[str, Any], ask: Callable[
         return {"store_credentials": key}
 
     keys = {"kit_store_credentials": key} if is_renewed and is_lasting else {}
-    if (has_own_key or is_renewed) and saved_agent.SavedAgent.from_kit(kit).has_key:
-        subject = f"with which the new nodes write to {storage.get_label(saved)}"
+    if (has_own_key or is_renewed) and SavedAgent.from_kit(kit).has_key:
+        subject = f"with which the new nodes write to {saved.label}"
         answers = {name: (ask(f"{name} {subject}") or "").strip() for name in QUESTIONS.get(saved["type"], ())}
         if answers and all(answers.values()):
             keys["store_credentials"] = answers
     return keys
 
 
-def _select_key(store: Options) -> Options:
+def _select_key(store: StoreSpec) -> Options:
     return {name: store[name] for name in CREDENTIALS if store.get(name)}
 
 
-def select_installed(site: Site) -> Site:
+def select_installed(run: Run) -> Run:
     """Return the input of a run that updates the installed services, and adds none."""
-    agents = [host for host in site.agents if host.facts["configs"]["snapshot"]]
-    return replace(site, agents=agents, adds_services=False)
+    agents = [host for host in run.agents if host.agent.config]
+    return replace(run, agents=agents, adds_services=False)
 
 
-def plan_takeover(site: Site, kit: Mapping[str, Any], writing_key: Options, reading_key: Options) -> Takeover:
+def plan_takeover(run: Run, kit: Mapping[str, Any], writing_key: Options, reading_key: Options) -> Takeover:
     """Return the work. Each key replaces that of the first store, unless it is empty. Raises CustodesError."""
-    site = saved_agent.recall(site, kit)
-    connection = Connection.from_options(site.admin)
-    cluster = _observe(site, kit, connection)
+    run = replace(run, kit=kit)
+    connection = Connection.from_options(run.admin)
+    cluster = _observe(run, connection)
     # This refuses the kit of another cluster.
-    site.read_kit(None, str(cluster.health.cluster_id))
-    answers = _find_answers(site, kit, clean_secrets(writing_key), clean_secrets(reading_key))
+    run.read_kit(None, str(cluster.health.cluster_id))
+    answers = _find_answers(run, clean_secrets(writing_key), clean_secrets(reading_key))
     logins = {name: kit[variable] for name, variable in LOGINS.items() if kit.get(variable)}
-    protection = Protection(logins, [], _read_logins_since(site), None, None, lacks_canary=False)
-    placement = choose_placement(site, cluster, answers.stores[0], {})
-    plan = Plan(site, cluster, protection, answers, [], placement)
-    notes = [*cluster.notes, *placement.notes, *_describe_lost_stores(answers)]
+    protection = Protection(logins, [], _read_logins_since(run), None, None, lacks_canary=False)
+    placement = choose_placement(run, cluster, answers.stores[0], {})
+    plan = Plan(run, cluster, protection, answers, [], placement)
+    notes = [*cluster.notes, *placement.notes, *_describe_lost_stores(plan)]
     try:
         hosts, problem = _plan_hosts(_drop_impossible_archive(plan, notes)), ""
     except ProtectionError as error:
@@ -130,53 +132,54 @@ def plan_takeover(site: Site, kit: Mapping[str, Any], writing_key: Options, read
 
 def _drop_impossible_archive(plan: Plan, notes: list[str]) -> Plan:
     """New servers whose log cannot be read must still get their snapshots."""
-    site = plan.site
-    obstacles = "; ".join(log_archive.iter_server_obstacles(site, plan.cluster)) if site.objective.log else ""
+    run = plan.run
+    obstacles = "; ".join(log_archive.iter_server_obstacles(run, plan.cluster)) if run.objective.log else ""
     if not obstacles:
         return plan
     notes.append(f"The Raft log is not archived, so up to {DEFAULT_RPO} can be lost: {obstacles}.")
-    return replace(plan, site=replace(site, settings={**site.settings, "vault_rpo": DEFAULT_RPO}))
+    return replace(plan, run=replace(run, variables=dict(run.variables, vault_rpo=DEFAULT_RPO)))
 
 
-def _observe(site: Site, kit: Mapping[str, Any], connection: Connection) -> Cluster:
+def _observe(run: Run, connection: Connection) -> Cluster:
     """An earlier snapshot knows only an earlier login."""
-    logins = LoginHistory(kit.get(LOGINS[RECOVERY], {}), kit.get(PREVIOUS, ()))
+    logins = LoginHistory(run.kit.get(LOGINS[RECOVERY], {}), run.kit.get(PREVIOUS, ()))
     with logins.session(connection) as client:
-        return observe_cluster(site, Reader(client, may_log_in=False))
+        return observe_cluster(run, Reader(client, may_log_in=False))
 
 
-def _find_answers(site: Site, kit: Mapping[str, Any], writing_key: Options, reading_key: Options) -> Answers:
+def _find_answers(run: Run, writing_key: Options, reading_key: Options) -> Answers:
     # The recovery may have read a copy of the store, which must not become the target of the backups.
-    silent = replace(site, settings={}, ask=lambda _question, _is_secret: None)
-    choice = StoreChoice(silent, Interview(silent), kit)
-    first, *others = choice.find()
-    stores = log_archive.add_key(site, kit, [storage.merge(first, writing_key), *others])
-    return Answers("", kit, stores, reading_key or choice.recall_kit_key(first), {})
+    silent = replace(run, variables={}, ask=lambda _question, _is_secret: None)
+    choice = StoreChoice(silent, Interview(silent))
+    stores = choice.find()
+    stores[0] = stores[0].merge(writing_key)
+    return Answers("", log_archive.add_key(run, stores), reading_key or choice.recall_kit_key(stores[0]), {})
 
 
-def _read_logins_since(site: Site) -> int:
+def _read_logins_since(run: Run) -> int:
     """Only an administrator can look up the time of a login, but an installed restore test remembers it."""
-    servers = [host.facts["configs"]["restore-test"].get("server", {}) for host in site.agents]
+    servers = [host.facts["configs"]["restore-test"].get("server", {}) for host in run.agents]
     return max((server.get("logins_since") or 0 for server in servers), default=0)
 
 
 def _plan_hosts(plan: Plan) -> dict[str, HostPlan]:
-    site, protection = plan.site, plan.protection
-    check_hosts(site)
-    has_new_host = not all(host.facts["configs"]["snapshot"] for host in site.agents)
-    gaps = list_gaps(plan.answers.kit, has_writing_key=has_credentials(plan.answers.stores[0]))
+    run, protection = plan.run, plan.protection
+    check_hosts(run)
+    has_new_host = not all(host.agent.config for host in run.agents)
+    gaps = list_gaps(run.kit, has_writing_key=plan.answers.stores[0].has_credentials)
     if has_new_host and gaps:
         raise ProtectionError(" ".join(gap.value for gap in gaps))
     if plan.placement.hosts and RESTORE_TEST not in protection.logins:
         raise ProtectionError("The kit has no login for the restore test.")
-    planner = HostPlanner(plan, site.admin, protection.logins, protection.logins_since, may_grant=False)
+    planner = HostPlanner(plan, run.admin, protection.logins, protection.logins_since, may_grant=False)
     return {name: replace(host, is_requested=True) for name, host in planner.describe().items()}
 
 
-def _describe_lost_stores(answers: Answers) -> list[str]:
-    known = [storage.get_label(store) for store in answers.stores]
+def _describe_lost_stores(plan: Plan) -> list[str]:
+    known = [store.label for store in plan.answers.stores]
+    known += [store.label for agent in plan.run.installed_agents for store in agent.destinations]
     return [
         f"The agents no longer write to {label}, because it is not a store of the kit. Add it to vault_store."
-        for label in saved_agent.SavedAgent.from_kit(answers.kit).stores
+        for label in SavedAgent.from_kit(plan.run.kit).stores
         if label not in known
     ]

@@ -12,10 +12,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..stores.options import parse_stores
+from ..stores.spec import StoreSpec
 from ..vault.sites import SiteRecord
-from . import restore_test_settings
-from .storage import Options
+from .declaration import Options
+from .hosts.agent import HostAgent
+from .hosts.restore_test import RestoreTest
+from .pods.plan import CronJob
 
 
 @dataclass(frozen=True)
@@ -63,24 +65,22 @@ class HostProof:
 
 @dataclass(repr=False)
 class HostPlan:
-    """All the work of one host, from protect_vault or from the variables of the role vault_snapshot.
+    """All the work of one host, from protect_vault or from the variables of a role.
 
     Attributes:
-        snapshot, restore_test: the variables of these roles, or None to leave the service as it is.
+        agent, restore_test: None leaves the service as it is.
         files: the content of public files, by their path.
         is_requested: take a snapshot even if the agent does not change.
-        planned_at: one time for all hosts, so that they get the same retention.
         site_record: the record of a host that deploy_vault has not deployed.
         inspects_standby: report the staged snapshots, for the assessment.
         proves_log: prove the archive of the Raft log, if this host ships it.
         program_from: the option ``kubernetes`` of the pods whose program the restore test gets, or None.
     """
 
-    snapshot: Options | None = None
-    restore_test: Options | None = None
+    agent: HostAgent | None = None
+    restore_test: RestoreTest | None = None
     files: dict[str, str] = field(default_factory=dict)
     is_requested: bool = False
-    planned_at: float | None = None
     site_record: SiteRecord | None = None
     inspects_standby: bool = False
     proves_log: bool = False
@@ -91,40 +91,19 @@ class HostPlan:
     @classmethod
     def from_dict(cls, values: Mapping[str, Any]) -> HostPlan:
         """Return the plan that Ansible has carried."""
-        parts: Options = {"packages": Packages(**values["packages"]), "proof": HostProof(**values["proof"])}
-        return cls(**{**values, **parts})
+        plan = cls(**values)
+        plan.agent = values["agent"] and HostAgent.from_dict(values["agent"])
+        plan.restore_test = values["restore_test"] and RestoreTest.from_dict(values["restore_test"])
+        plan.packages = Packages(**values["packages"])
+        plan.proof = HostProof(**values["proof"])
+        return plan
 
-    @property
-    def has_agent(self) -> bool:
-        """Whether the host gets the snapshot agent."""
-        return self.snapshot is not None
-
-    def list_stores(self) -> list[Options]:
+    def list_stores(self) -> list[StoreSpec]:
         """Return the stores that the host uses."""
-        name = f"{restore_test_settings.PREFIX}stores"
-        destinations = (self.snapshot or {}).get("vault_snapshot_destinations", [])
-        tested = (self.restore_test or {}).get(name, [])
-        return [*destinations, *parse_stores(tested, name)]
-
-
-@dataclass(frozen=True, repr=False)
-class CronJob:
-    """The agent of a cluster in Kubernetes.
-
-    Attributes:
-        variables: those of the role vault_snapshot.
-        secret, secret_file: the manifest of the Secret that the CronJob reads, and its path.
-        next_step: the instruction for a user who applies the files.
-        applies: protect_vault applies the objects.
-        installed: the settings of the CronJob in the cluster, for `Deployed.from_text`.
-    """
-
-    variables: Options
-    secret: str
-    secret_file: str
-    next_step: str
-    applies: bool = False
-    installed: str = ""
+        stores = list(self.agent.settings.destinations) if self.agent else []
+        if self.restore_test and self.restore_test.is_wanted:
+            stores += self.restore_test.settings.stores
+        return stores
 
 
 @dataclass(frozen=True, repr=False)

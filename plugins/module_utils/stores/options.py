@@ -23,6 +23,7 @@ from ..base.errors import StoreError
 from ..base.text_files import trim_pasted
 from ..base.untrusted import load_json
 from ..snapshot.names import is_snapshot_name
+from .identity import AWS_HOST, has_same_bucket, has_same_server, is_same_store
 
 TIMEOUT = 60
 """Default of the option timeout, in seconds."""
@@ -108,7 +109,6 @@ ACCOUNT_VARIABLES = ("AZURE_STORAGE_ACCOUNT_NAME", "AZURE_STORAGE_ACCOUNT", "AZU
 """The variables from which fsspec, the Azure CLI and restic read the storage account."""
 
 _URL = r"(?i)[a-z][a-z0-9+.-]*://|file:/|arn:[\w-]+:s3:::"
-_AWS = r"s3(?:[.-]dualstack)?(?:[.-](?P<region>(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d))?\.amazonaws\.(?:com\.cn|com|eu)"
 _ACCOUNT = (
     r"(?P<account>[a-z0-9]+)\.(?:blob|dfs)\.(?P<cloud>core\.(?:windows\.net|usgovcloudapi\.net|chinacloudapi\.cn))"
 )
@@ -116,8 +116,8 @@ _BUCKET, _PREFIX = r"(?P<bucket>[\w.-]+)", r"(?:/(?P<prefix>.*))?"
 _FORMS = (
     ("s3", rf"s3[an]?://{_BUCKET}{_PREFIX}"),
     ("s3", rf"arn:[\w-]+:s3:::{_BUCKET}(?:/(?P<prefix>.*?)\*?)?"),
-    ("s3", rf"https://{_AWS}/{_BUCKET}{_PREFIX}"),
-    ("s3", rf"https://{_BUCKET}\.{_AWS}{_PREFIX}"),
+    ("s3", rf"https://{AWS_HOST}/{_BUCKET}{_PREFIX}"),
+    ("s3", rf"https://{_BUCKET}\.{AWS_HOST}{_PREFIX}"),
     ("s3", rf"https://(?:[\w-]+\.)*(?P<console>console)\.aws\.amazon\.com/s3/(?:buckets|object)/{_BUCKET}/?"),
     ("gcs", rf"gc?s://{_BUCKET}{_PREFIX}"),
     ("gcs", rf"https://storage\.(?:googleapis|cloud\.google)\.com/{_BUCKET}{_PREFIX}"),
@@ -197,22 +197,15 @@ def locate_snapshot(url: str, name: str, known: Sequence[Mapping[str, Any]]) -> 
         snapshot = "latest"
     place.setdefault(key, "")
     # Credentials never go to another server than the one for which they were set.
-    similar = [
-        store
-        for store in known
-        if store.get("type") == place["type"]
-        and _is_same(store.get("endpoint_url"), place.get("endpoint_url", store.get("endpoint_url")))
-    ]
-    similar.sort(
-        key=lambda store: [not _is_same(store.get(one), place.get(one)) for one in ("bucket", "container", key)]
-    )
+    similar = [store for store in known if has_same_server(place, store)]
+    similar.sort(key=lambda store: (not has_same_bucket(place, store), not is_same_store(place, store)))
     return parse_store({**(similar[0] if similar else {}), **place}, name), snapshot
 
 
 def locate_directory(path: str, known: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
     """Return the store of a directory. One of the `known` stores may have the key that decrypts it."""
-    same = (store for store in known if store.get("path") and _is_same(store["path"], path))
-    return next(same, {"type": "filesystem", "path": path})
+    directory = {"type": "filesystem", "path": path}
+    return next((store for store in known if is_same_store(directory, store)), directory)
 
 
 @contextmanager

@@ -11,8 +11,6 @@
   ansible.builtin.include_role:
     name: custodes.security_dr.vault_snapshot
     tasks_from: python
-  vars:
-    __vault_snapshot_other_stores: []
   when: vault_canary_state == 'present'
 
 - name: Check whether the virtual environment exists

@@ -74,6 +74,16 @@ vault_snapshot_kubernetes_pull_secrets: []
 vault_snapshot_kubernetes_service_account: ""
 # The container's resources. Without an image of your own, the default requests 100m and 128Mi, and limits memory to 1Gi.
 vault_snapshot_kubernetes_resources: {}
+# Labels and annotations of the CronJob and of its pods, such as for a cloud identity or against a service mesh's proxy.
+vault_snapshot_kubernetes_labels: {}
+vault_snapshot_kubernetes_annotations: {}
+# The pod's securityContext. On OpenShift, set it without the three IDs.
+vault_snapshot_kubernetes_security_context:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  seccompProfile: {type: RuntimeDefault}
 vault_snapshot_kubernetes_namespace: vault
 vault_snapshot_kubernetes_schedule: "{{ __vault_snapshot_plan.kubernetes_schedule }}"
 # Timeout for each run in seconds.

@@ -186,6 +186,23 @@ argument_specs:
         description: The container's C(resources). Without an image of your own, the default requests 100m and 128Mi, and limits memory to 1Gi.
         type: dict
         default: {}
+      vault_snapshot_kubernetes_labels:
+        description: 'Labels of the CronJob and of its pods, such as C({azure.workload.identity/use: "true"}).'
+        type: dict
+        default: {}
+        version_added: 1.3.0
+      vault_snapshot_kubernetes_annotations:
+        description: 'Annotations of the CronJob and of its pods, such as C({linkerd.io/inject: disabled}).'
+        type: dict
+        default: {}
+        version_added: 1.3.0
+      vault_snapshot_kubernetes_security_context:
+        description: >-
+          The pod's C(securityContext), which replaces the whole default. On OpenShift, omit the three IDs. Elsewhere, the pod
+          needs C(runAsUser), and can read its Secret only with C(fsGroup).
+        type: dict
+        default: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+        version_added: 1.3.0
       vault_snapshot_kubernetes_namespace:
         description: Namespace of the CronJob.
         type: str

@@ -16,18 +16,19 @@
     - name: Check the variables and the host
       custodes.security_dr._vault_agent_step:
         step: check
+        role: vault_snapshot
       register: __vault_snapshot_check
 
     - name: Install the Python packages
       ansible.builtin.include_tasks: python.yml
       vars:
-        __vault_snapshot_optional_is_needed: "{{ __vault_snapshot_check.packages.needs_optional }}"
-        __vault_snapshot_log_is_needed: "{{ __vault_snapshot_check.packages.needs_log }}"
+        __vault_snapshot_needs: "{{ __vault_snapshot_check.packages }}"
       when: __vault_snapshot_check.packages.uses_pip
 
     - name: Create the agent's login
       custodes.security_dr._vault_agent_step:
         step: grant
+        role: vault_snapshot
       register: __vault_snapshot_grant
       no_log: true
       # OpenBao rejects concurrent transactions on the same AppRole.
@@ -36,9 +37,11 @@
     - name: Install the agent, and verify a change with a snapshot
       custodes.security_dr._vault_agent_step:
         step: install
+        role: vault_snapshot
       register: __vault_snapshot_install
 
     - name: Verify that a standby site has the data
       custodes.security_dr._vault_agent_step:
         step: verify
+        role: vault_snapshot
       when: groups['vault_site_b'] | default([]) | length > 0

@@ -1,5 +1,5 @@
 ---
-# The roles vault_canary and vault_restore_test also run these tasks.
+# The roles vault_canary and vault_restore_test also run these tasks. __vault_snapshot_needs has the Packages of protection/work.py.
 - name: Gather the operating system family if the play has not gathered it
   ansible.builtin.setup:
     gather_subset: [min]
@@ -59,7 +59,7 @@
     owner: root
     group: root
     mode: "0644"
-  when: __vault_snapshot_needs_optional and vault_snapshot_requirements == 'requirements.lock'
+  when: __vault_snapshot_needs.needs_optional | default(false) and vault_snapshot_requirements == 'requirements.lock'
   register: __vault_snapshot_optional
 
 - name: Copy the list of the packages for the archive of the Raft log
@@ -69,7 +69,7 @@
     owner: root
     group: root
     mode: "0644"
-  when: __vault_snapshot_log_is_needed | default(false) | bool and vault_snapshot_requirements == 'requirements.lock'
+  when: __vault_snapshot_needs.needs_log | default(false) and vault_snapshot_requirements == 'requirements.lock'
   register: __vault_snapshot_log_lock
 
 # protect_vault creates a virtual environment without pip.

@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.histo
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.lineage import describe_source
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import _read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 from lab import archives
 from unit.backup.test_job import STATE, serve
 from unit.backup.world import CLUSTER_ID, World
@@ -140,12 +141,12 @@ def test_a_successor_with_another_name_needs_one_confirmation(prefix):
 
 def test_protect_refuses_the_prefix_of_the_original_without_its_kit(prefix):
     own, path = prefix.back_up(PROD, 100), prefix.shared.label
-    site = SimpleNamespace(agents=[SimpleNamespace(facts={"directories": {path: read_history(prefix.shared)}})])
+    agents = [SimpleNamespace(facts={"directories": {path: read_history(prefix.shared)}})]
     staging = SimpleNamespace(health=SimpleNamespace(cluster_id=HEALTH["cluster_id"], cluster_name="staging"))
-    observe = partial(_read_history, site, staging, {"type": "filesystem", "path": path})
+    store = StoreSpec({"type": "filesystem", "path": path})
     with pytest.raises(ProtectionError, match=own):
-        observe(has_kit=False)
-    assert observe(has_kit=True)["newest"] == own
+        _read_history(SimpleNamespace(agents=agents, kit={}), staging, store)
+    assert _read_history(SimpleNamespace(agents=agents, kit={"vault_rpo": "1h"}), staging, store)["newest"] == own
 
 
 def test_a_standby_keeps_staging_its_own_cluster(prefix, tmp_path):

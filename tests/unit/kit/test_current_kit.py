@@ -7,15 +7,15 @@ from dataclasses import asdict
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.action.vault_protection import SiteReader
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.questions import ask_for_token
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import describe_server
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import Gap
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import current_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader
 from unit.kit.test_kit import CERTIFICATE, HOSTS, REQUEST, STORE, Cipher, path, plant, source, write  # noqa: F401
 
 
@@ -54,10 +54,10 @@ def test_the_server_corrects_the_inventory_but_not_the_users_command(kit, variab
 def test_the_environment_wins_only_over_the_kits_own_ca(kit, variables, monkeypatch, variable, used):
     monkeypatch.setenv("VAULT_CACERT", "exported.pem")
     variables["hostvars"]["a"] = {"inspection": {"host": {}}, **HOSTS["vault-1"]}
-    monkeypatch.setattr(SiteReader, "_read_role_variables", lambda _self, host: variables["hostvars"][host])
+    monkeypatch.setattr(RunReader, "_read_role_variables", lambda _self, host, _names: variables["hostvars"][host])
     options = {"nodes": ["a"], "agents": [], "testers": [], "facts": "inspection"}
-    site = SiteReader(None, variables).read_site(options, {"vault_recovery_ca_cert": variable}, check_mode=False)
-    assert (site.admin["ca_cert"], site.kit_directory) == (str(kit.path / used), str(kit.path))
+    site = RunReader(None, variables).read_run(options, {"vault_recovery_ca_cert": variable}, check_mode=False)
+    assert (site.admin["ca_cert"], site.settings.kit_directory) == (str(kit.path / used), str(kit.path))
 
 
 @pytest.mark.parametrize(
@@ -82,7 +82,7 @@ def test_copies_are_outdated_only_by_what_a_recovery_needs(kit, changes, is_outd
 )
 def test_protect_asks_for_a_token_only_if_it_has_no_login(admin, token, tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
-    site = Site({}, admin, lambda *_question: "typed", print, None, None, is_in_kit=True)
+    site = Run({}, admin, lambda *_question: "typed", print, None, None, is_in_kit=True)
     assert ask_for_token(site).admin.get("token") == token
 
 

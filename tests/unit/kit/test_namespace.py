@@ -18,17 +18,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content i
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import helm
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
-    pod_takeover,
-    saved_namespace,
-    storage,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import takeover as pod_takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import Attachments
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Context, Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import namespace_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.decide import decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 
 from .test_kit import STORE, Cipher, read_all
 
@@ -88,7 +87,7 @@ def kit(tmp_path, cluster):
 
 def protect(kit, **variables):
     secret = {"kind": "Secret", "metadata": {"name": "vault-snapshot", "namespace": "prod"}, "stringData": {}}
-    storage.for_agent(STORE, secret["stringData"])
+    Attachments(secrets=secret["stringData"]).add_store(StoreSpec(STORE))
     variables.update(vault_recovery_store=[STORE], vault_protect_store=[STORE], vault_recovery_kubernetes=PODS)
     options = {"cluster_id": "1", "cluster_name": "prod", "variables": variables}
     options, notes = saved_namespace.capture(

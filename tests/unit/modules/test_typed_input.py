@@ -7,7 +7,6 @@ from datetime import datetime, timezone
 from unittest.mock import patch
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.vault_protection import _read_admin
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.stores import FilterModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import retention
@@ -17,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window i
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import find_token
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import _read_admin
 from lab import archives
 from unit.modules.runner import Runner, for_vault
 from unit.recovery.test_settings import read

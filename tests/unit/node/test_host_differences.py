@@ -17,10 +17,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import set_up_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import seal_check, server_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import find_program
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
 from tools.checkout import ROOT
-from unit.protection.test_agent_settings import FACTS, VARIABLES, build_job
+from unit.protection.test_agent_settings import FACTS, VARIABLES, build_job, specify
 
 
 def make_service(root, answers):
@@ -34,8 +33,8 @@ def make_service(root, answers):
 def test_the_plan_refuses_an_old_systemd_only_for_an_agent_with_secrets():
     old = {**FACTS, "systemd_version": 239}
     with pytest.raises(ServiceError, match=r"on a: it has systemd 239.*247"):
-        Agent("a", VARIABLES, old)
-    Agent("a", {"vault_snapshot_vault": {"url": "https://a:8200", "auth_method": "aws_iam", "role_id": "r"}}, old)
+        specify(VARIABLES, old)
+    specify({"vault_snapshot_vault": {"url": "https://a:8200", "auth_method": "aws_iam", "role_id": "r"}}, old)
 
 
 def test_the_host_refuses_an_old_systemd(tmp_path):

@@ -18,11 +18,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sa
     choose_place,
     judge_node,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 
 FACTS = {"server": {"is_in_container": False}, "sandbox_obstacle": "", "shared_directories": []}
-LEADER = judge_node("leader", FACTS, {"type": "s3"}, is_standby=False, is_only_node=False)
-ONLY = judge_node("only", FACTS, {"type": "s3"}, is_standby=False, is_only_node=True)
-STANDBY = judge_node("standby", FACTS, {"type": "s3"}, is_standby=True, is_only_node=False)
+BUCKET = StoreSpec({"type": "s3"})
+LEADER = judge_node("leader", FACTS, BUCKET, is_standby=False, is_only_node=False)
+ONLY = judge_node("only", FACTS, BUCKET, is_standby=False, is_only_node=True)
+STANDBY = judge_node("standby", FACTS, BUCKET, is_standby=True, is_only_node=False)
 BARE, TESTER = Candidate("bare", lacks_bubblewrap=True), Candidate("tester", is_node=False)
 KMS = {"seal_type": "awskms", "key_id": ""}
 
@@ -43,7 +45,7 @@ def test_the_order_of_the_places(obstacle, candidates, chosen):
 
 
 def test_without_a_place_each_host_has_its_reason():
-    local = judge_node("b", FACTS, {"type": "filesystem", "path": "/s"}, is_standby=True, is_only_node=False)
+    local = judge_node("b", FACTS, StoreSpec({"type": "filesystem", "path": "/s"}), is_standby=True, is_only_node=False)
     problem = choose_place("x", [LEADER, local], allows_nodes=True).problem
     assert "leader: it is not a standby; b: a standby cannot read the leader's directory /s" in problem
     assert "standby: vault_protect_test_on_nodes is false" in choose_place("x", [STANDBY], allows_nodes=False).problem

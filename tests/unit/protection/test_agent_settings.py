@@ -9,46 +9,36 @@ import json
 from datetime import UTC, datetime
 
 import pytest
-import yaml
-from ansible.parsing.dataloader import DataLoader
-from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Deployed, derive_plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
-    agent_settings,
-    restore_test_settings,
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.agent import specify_for_role
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.jobs import (
+    AgentRenderer,
+    describe_test_units,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.merge import drop_role_defaults
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import (
+    HostSettings,
+    RestoreTestSettings,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostProof
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
-from tools.checkout import ROOT
 
-FACTS = {"configs": {}, "timeout": "", "credentials": {}, "addresses": ["192.0.2.7"]}
+FACTS = {"configs": {}, "server": {"data_path": "/data"}, "credentials": {}, "addresses": ["192.0.2.7"]}
 VARIABLES = {"vault_api_addr": "https://192.0.2.7:8200", "vault_snapshot_admin": {"token": "admin-token"}}
 
 
+def specify(variables, facts=FACTS, now=None):
+    return specify_for_role(Host("a", variables, facts), [], now or datetime.now(UTC))
+
+
+def render(**variables):
+    return AgentRenderer(specify({**VARIABLES, **variables}), "a", FACTS)
+
+
 def build_job(**variables):
-    agent = Agent("a", {**VARIABLES, **variables}, FACTS)
-    return agent.build_job("role", "agent-secret", checks_login=True, is_requested=False)
-
-
-@pytest.mark.parametrize(
-    "given",
-    [{}, {"vault_store": "s3://b/prod"}, {"vault_rpo": "30m", "vault_snapshot_name": "eu", "vault_product": "openbao"}],
-)
-def test_the_defaults_are_those_of_the_role(given):
-    loader, role = DataLoader(), ROOT / "roles/vault_snapshot"
-    variables = {
-        **loader.load_from_file(str(role / "defaults/main.yml"), trusted_as_template=True),
-        **given,
-        "__vault_snapshot_plan": vars(derive_plan(given.get("vault_rpo"), datetime.now(UTC))),
-    }
-    private = loader.load_from_file(str(role / "vars/main.yml"), trusted_as_template=True)
-    expected = {**agent_settings.list_defaults(given, Deployed())}
-    expected.pop("vault_snapshot_name")
-    rendered = Templar(loader, {**private, **variables}).template({name: variables[name] for name in expected})
-    assert to_plain(rendered) == expected
+    return render(**variables).build_job("role", "agent-secret", checks_login=True, is_requested=False)
 
 
 @pytest.mark.parametrize(
@@ -57,19 +47,14 @@ def test_the_defaults_are_those_of_the_role(given):
 )
 def test_vault_store_is_the_default_unless_the_agent_uses_the_default_directory(installed, expected):
     chosen = {**VARIABLES, "vault_store": "s3://b/prod"}
-    agent = Agent("a", chosen, {**FACTS, "configs": {"snapshot": {"destinations": installed}}})
+    agent = specify(chosen, {**FACTS, "configs": {"snapshot": {"destinations": installed}}})
     assert [store["type"] for store in agent.settings.destinations] == [expected]
     assert any("ignores vault_store" in warning for warning in agent.warnings) == (expected == "filesystem")
 
 
 def test_a_default_that_arrives_as_text_is_not_a_choice():
     given = {"vault_snapshot_read_back_every": "7", "vault_snapshot_first_byte_timeout": "601"}
-    assert agent_settings.drop_defaults(given, []) == {"vault_snapshot_first_byte_timeout": "601"}
-
-
-def test_the_defaults_of_the_restore_test_are_those_of_the_role():
-    defaults = yaml.safe_load((ROOT / "roles/vault_restore_test/defaults/main.yml").read_text())
-    assert defaults == restore_test_settings.DEFAULTS
+    assert drop_role_defaults(HostSettings, given, []) == {"vault_snapshot_first_byte_timeout": "601"}
 
 
 def test_the_units_follow_the_objective_and_have_no_secret():
@@ -82,8 +67,8 @@ def test_the_units_follow_the_objective_and_have_no_secret():
 
 
 def test_hosts_that_are_planned_together_get_the_same_retention():
-    agent = Agent("a", {**VARIABLES, "vault_rpo": "30m"}, FACTS, planned_at=86400)
-    assert agent.plan.destinations[0]["retention"]["keep_before"] == "1970-01-02T00:00:00Z"
+    agent = specify({**VARIABLES, "vault_rpo": "30m"}, now=datetime.fromtimestamp(86400, UTC))
+    assert agent.settings.destinations[0]["retention"]["keep_before"] == "1970-01-02T00:00:00Z"
 
 
 @pytest.mark.parametrize(
@@ -91,7 +76,7 @@ def test_hosts_that_are_planned_together_get_the_same_retention():
     [({}, ["192.0.2.7"]), ({"vault_api_addr": "https://a:8200"}, []), ({"vault_snapshot_only_on_leader": "no"}, [])],
 )
 def test_a_secret_id_is_bound_only_to_an_address_that_vault_certainly_sees(variables, networks):
-    assert Agent("a", {**VARIABLES, **variables}, FACTS).access.secret_id_cidrs == networks
+    assert render(**variables).access.secret_id_cidrs == networks
 
 
 @pytest.mark.parametrize(
@@ -112,9 +97,10 @@ def test_an_invalid_variable_is_named_without_its_value(variables, named):
 
 
 def test_only_a_node_gets_the_limits_that_protect_its_server():
+    settings = RestoreTestSettings.read(Basis({}))
     on_tester, on_node = (
-        restore_test_settings.describe_units(variables, "").format_all()["custodes-restore-test.service"]
-        for variables in ({}, {restore_test_settings.SERVER: {}})
+        describe_test_units(settings, is_on_node=is_on_node).format_all()["custodes-restore-test.service"]
+        for is_on_node in (False, True)
     )
     assert [word in on_node and word not in on_tester for word in ("CPUQuota=", "--if-due")] == [True, True]
     assert "MemoryMax=50%" in on_node

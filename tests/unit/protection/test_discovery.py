@@ -30,6 +30,23 @@ def test_a_login_of_the_kit_goes_only_to_its_nodes(monkeypatch, tmp_path, kit, n
     assert discovery.connect_from_kit({}, kit, nodes, environ) == expected
 
 
+LOCKED = {**BUCKET, "access_key": None, "secret_key": None, "log_key": None, "proxies": {"https": None}}
+
+
+@pytest.mark.parametrize(
+    ("store", "given", "environ", "expected"),
+    [
+        (LOCKED, None, {"AWS_ACCESS_KEY_ID": "own"}, [BUCKET]),
+        (LOCKED, {"access_key": "a", "secret_key": "s"}, {}, [{**BUCKET, "access_key": "a", "secret_key": "s"}]),
+        (LOCKED, "role", {}, [BUCKET]),
+        ({**BUCKET, "log_key": None}, None, {}, [BUCKET]),
+        (LOCKED, None, {}, []),
+    ],
+)
+def test_a_locked_kit_gets_the_key_of_the_user_or_needs_its_password(store, given, environ, expected):
+    assert discovery.replace_keys([store], given, environ) == expected
+
+
 def test_the_agents_give_each_store_once_with_its_key_and_ca(tmp_path):
     destinations = ["/backups", {**BUCKET, "secret_key_credential": "key", "ca_cert": "/node/ca.pem"}]
     facts = {

@@ -4,6 +4,7 @@
 """Test how an objective of seconds reaches the hosts. The facts and systemd are simulated."""
 
 import json
+from datetime import UTC, datetime
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deployment import Deployment
@@ -11,14 +12,27 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.first_r
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Objective
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_files import save_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, log_archive
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.agent_settings import Agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import log_archive
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.agent import (
+    complete,
+    specify_for_role,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.jobs import AgentRenderer
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.restore_test import (
+    SECRET_PREFIX,
+    add_access,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import Cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import RestoreTestSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import Attachments
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from unit.kit.test_kit import plant, read_all
+from unit.protection.test_protect_agents import plan
 
 KEY = "5a" * 32
 STORE = {"type": "s3", "bucket": "b"}
@@ -33,18 +47,18 @@ def make_host(name="a", job=None, variables=None, **server):
     return Host(name, variables or {}, {**facts, "timeout": "", "added_stores": []})
 
 
-def make_site(nodes, rpo="10s", admin=None, with_agent=None):
+def make_run(nodes, rpo="10s", admin=None, with_agent=None, kit=None):
     settings = {"vault_rpo": rpo} if rpo else {}
-    return Site(settings, admin or {}, None, None, None, None, nodes=nodes, agents=nodes[:with_agent])
+    return Run(settings, admin or {}, None, None, None, None, nodes=nodes, agents=nodes[:with_agent], kit=kit or {})
 
 
-def build_job(host, variables):
-    return Agent(host.name, variables, host.facts).build_job("id", "secret", checks_login=False, is_requested=False)
+def build_job(host, agent):
+    return AgentRenderer(agent, host.name, host.facts).build_job("id", "secret", checks_login=False, is_requested=False)
 
 
 def protect(host, rpo="10s", store=KEYED):
-    planned = agents.plan_agent(host, {"url": "https://a:8200"}, {"url": "admin"}, [store], is_node=True)
-    return build_job(host, {"vault_rpo": rpo, **planned["variables"]})
+    settings, _files = plan(host, [store], make_run([host], rpo))
+    return build_job(host, complete(host, settings, [], datetime.now(UTC)))
 
 
 @pytest.mark.parametrize(("rpo", "snapshots", "log"), [("5s", 1800, 5), (119, 1800, 119), ("2m", 120, None)])
@@ -69,23 +83,23 @@ def test_an_objective_below_two_minutes_is_that_of_the_archive(rpo, snapshots, l
 def test_only_the_archive_is_refused(nodes, options, version, reason):
     health = NodeHealth("", reachable=True, version=version)
     cluster = Cluster(health, {host.name: health for host in nodes}, 2, {}, [], [], ["a", "b"])
-    log_archive.check(make_site(nodes, "2m", **options), cluster)
+    log_archive.check(make_run(nodes, "2m", **options), cluster)
     with pytest.raises(ProtectionError, match=reason):
-        log_archive.check(make_site(nodes, **options), cluster)
+        log_archive.check(make_run(nodes, **options), cluster)
 
 
 def test_only_an_objective_of_seconds_generates_a_key():
-    assert log_archive.add_key(make_site([], "30m"), {}, [STORE]) == [STORE]
-    keys = {log_archive.add_key(make_site([]), {}, [STORE])[0]["log_key"] for _run in range(2)}
+    assert log_archive.add_key(make_run([], "30m"), [StoreSpec(STORE)]) == [STORE]
+    keys = {log_archive.add_key(make_run([]), [StoreSpec(STORE)])[0]["log_key"] for _run in range(2)}
     assert [len(bytes.fromhex(key)) for key in keys] == [32, 32]
 
 
 @pytest.mark.parametrize("rpo", ["10s", "30m"])
 def test_the_key_of_a_host_or_of_a_failed_run_stays(rpo):
-    assert log_archive.add_key(make_site([make_host(job=protect(make_host()))], rpo), {}, [STORE]) == [KEYED]
-    kit = log_archive.keep_key({"vault_recovery_store": STORE}, [KEYED])
-    assert log_archive.add_key(make_site([make_host()], rpo), kit, [STORE]) == [KEYED]
-    assert log_archive.keep_key(kit, [KEYED]) == {}
+    assert log_archive.add_key(make_run([make_host(job=protect(make_host()))], rpo), [StoreSpec(STORE)]) == [KEYED]
+    kit = log_archive.keep_key({"vault_recovery_store": STORE}, [StoreSpec(KEYED)])
+    assert log_archive.add_key(make_run([make_host()], rpo, kit=kit), [StoreSpec(STORE)]) == [KEYED]
+    assert log_archive.keep_key(kit, [StoreSpec(KEYED)]) == {}
 
 
 @pytest.mark.parametrize("inventory", [{}, {"vault_snapshot_destinations": [STORE]}])
@@ -95,14 +109,14 @@ def test_later_runs_without_the_variables_keep_the_archive(inventory):
     assert job["credentials"][job["config"]["destinations"][0]["log_key_credential"]] == KEY
     assert KEY not in json.dumps([job["config"], job["units"]])
     host = make_host(job=job, variables=inventory)
-    assert build_job(host, agents.keep_protection(host)) == job
-    assert protect(host, make_site([host], rpo=None).rpo) == job
+    assert build_job(host, specify_for_role(host, [], datetime.now(UTC))) == job
+    assert protect(host, rpo=None) == job
 
 
 def test_the_restore_test_gets_the_key():
-    planned = agents.plan_restore_test(make_host(), {}, [KEYED], {"role_id": "", "secret_id": ""})["variables"]
-    name = planned["vault_restore_test_stores"][0]["log_key_credential"]
-    assert planned["vault_restore_test_credentials"][name] == KEY
+    defaults, login = RestoreTestSettings.read(Basis({})), {"role_id": "", "secret_id": ""}
+    settings = add_access(defaults, StoreSpec(KEYED), login, Attachments(prefix=SECRET_PREFIX))
+    assert settings.credentials[settings.stores[0]["log_key_credential"]] == KEY
 
 
 @pytest.mark.parametrize(

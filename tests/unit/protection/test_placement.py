@@ -5,17 +5,18 @@
 
 from __future__ import annotations
 
-from types import SimpleNamespace
-
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import NO_BUBBLEWRAP
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import Cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.placement import Place, choose_placement
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 
 SERVER = {"is_in_container": False, "seals": {"awskms": {}}}
 FACTS = {"server": SERVER, "configs": {"restore-test": {}}, "sandbox_obstacle": "", "shared_directories": []}
+FACTS["units"] = {"restore-test": {}}
 DIRECTORY = {"type": "filesystem", "path": "/mnt/backups"}
 
 
@@ -24,8 +25,8 @@ def place(names="abc", facts=(), store=None, seal="awskms", testers=(), **settin
     hosts = [Host(name, {}, {**FACTS, **dict(facts if name == "b" else ())}) for name in names]
     nodes = {name: NodeHealth(name, reachable=True, http_status=200 if name == "a" else 429) for name in names}
     cluster = Cluster(NodeHealth("a", reachable=True, seal={"type": seal}), nodes, len(names), SERVER, [], [])
-    site = SimpleNamespace(nodes=hosts, agents=hosts, testers=testers, settings=settings, is_in_pods=False)
-    return choose_placement(site, cluster, store or {"type": "s3"}, dict.fromkeys(testers, ""))
+    run = Run(settings, {}, None, None, None, None, hosts, hosts, [Host(name, {}, FACTS) for name in testers])
+    return choose_placement(run, cluster, StoreSpec(store or {"type": "s3"}), dict.fromkeys(testers, ""))
 
 
 @pytest.mark.parametrize(
@@ -85,5 +86,6 @@ def test_without_a_place_the_reason_is_given(case, reason):
 def test_pods_are_proven_on_a_tester_or_on_the_controller(obstacle, testers, expected):
     health = NodeHealth("a", reachable=True, seal={"type": "awskms"})
     cluster = Cluster(health, {}, 3, SERVER, [], [], pod_obstacle=obstacle)
-    placement = choose_placement(SimpleNamespace(testers=testers, is_in_pods=True), cluster, {"type": "s3"}, testers)
+    run = Run({}, {"kubernetes": "vault"}, None, None, None, None, testers=[Host(name, {}, FACTS) for name in testers])
+    placement = choose_placement(run, cluster, StoreSpec({"type": "s3"}), testers)
     assert (placement.place, "no KMS" in placement.reason) == (expected, expected is Place.NOWHERE)

@@ -10,9 +10,10 @@ import json
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pod_target import IMAGE, choose_target
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import IMAGE, choose_target
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.questions import Interview
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.site import Site
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 
 STORE = {"type": "s3", "bucket": "backups", "prefix": "prod/"}
 
@@ -33,8 +34,8 @@ def choose(answer=None, store=STORE, **settings):
         assert "the namespace vault of the context production" in question or "Image" in question
         return answer
 
-    site = Site(settings, {"kubernetes": {"namespace": "vault", "statefulset": "vault"}}, ask, None, None, None)
-    return choose_target(site, Interview(site), [store])
+    run = Run(settings, {"kubernetes": {"namespace": "vault", "statefulset": "vault"}}, ask, None, None, None)
+    return choose_target(run, Interview(run), [StoreSpec(store)])
 
 
 def make_cronjob(container):
@@ -63,8 +64,11 @@ def test_does_not_overwrite_the_charts_cronjob(objects):
 
 def test_an_installed_image_stays_until_the_variable_is_emptied(objects):
     objects["cronjob"] = make_cronjob("custodes")
-    assert (choose().image, choose(**{IMAGE: ""}).image) == ("own", "")
+    assert (choose().variables[IMAGE], choose(**{IMAGE: ""}).variables[IMAGE]) == ("own", "")
 
 
 def test_asks_for_an_image_only_for_compiled_packages():
-    assert (choose("own").image, choose("own", {**STORE, "type": "gcs"}).image) == ("", "own")
+    assert (choose("own").variables.get(IMAGE), choose("own", {**STORE, "type": "gcs"}).variables[IMAGE]) == (
+        None,
+        "own",
+    )

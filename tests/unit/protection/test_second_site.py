@@ -7,11 +7,13 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Staged, Unknown
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.sites import describe_sites
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL, STAGE_DIRECTORY
+from unit.protection.test_protect_agents import plan
 
 A, B = ["a1", "a2"], ["b1", "b2"]
 BUCKET, DIRECTORY = {"type": "s3", "bucket": "new"}, {"type": "filesystem", "path": "/backups"}
@@ -109,11 +111,11 @@ def test_a_new_host_gets_the_stores_and_the_heartbeat_of_the_active_site_and_a_l
     login = {"url": url("a1"), "role_id": "id", "secret_id_credential": "vault-secret-id"}
     config = {"vault": login, "destinations": [old], "heartbeat": {"url_credential": "ping"}}
     second = make_second(make_host("a1", config, {"vault-secret-id": "1", "s3": "2", "ping": "3"}))
-    host = agents.inherit(second.hosts["b1"], second.running)
-    values = agents.plan_agent(host, {"url": url("b1")}, {"url": "admin"}, [BUCKET], is_node=True)["variables"]
-    assert values["vault_snapshot_destinations"] == [old, BUCKET]
-    assert values["vault_snapshot_credentials"] == {"s3": "2", "ping": "3"}
-    assert (values["vault_snapshot_vault"], values["vault_snapshot_approle"]) == ({"url": url("b1")}, "snapshot")
+    run = Run({}, {}, None, None, None, None, second.running, list(second.hosts.values()), second=second)
+    settings, _files = plan(second.hosts["b1"], [BUCKET], run, url=url("b1"))
+    assert settings.destinations == [old, BUCKET]
+    assert settings.credentials == {"s3": "2", "ping": "3"}
+    assert (settings.vault, settings.approle) == ({"url": url("b1")}, "snapshot")
 
 
 @pytest.mark.parametrize(
@@ -126,7 +128,7 @@ def test_a_new_host_gets_the_stores_and_the_heartbeat_of_the_active_site_and_a_l
     ],
 )
 def test_the_plan_says_if_the_standby_gets_no_snapshot(stores, hosts, follows, warns):
-    lines = make_second(follows=follows).describe(stores, list(map(make_host, hosts)))
+    lines = make_second(follows=follows).describe(list(map(StoreSpec, stores)), list(map(make_host, hosts)))
     assert any("NO snapshot" in line for line in lines) == warns
 
 

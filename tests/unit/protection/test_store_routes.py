@@ -16,7 +16,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escro
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import EMPTY
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
-    agents,
     buckets,
     host,
     observation,
@@ -26,10 +25,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.qu
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.regions import is_aws
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 from botocore.awsrequest import AWSResponse
 from botocore.exceptions import EndpointConnectionError
 from botocore.httpsession import URLLib3Session
-from unit.protection.test_protect_agents import BUCKET, make_host
+from unit.protection.test_protect_agents import BUCKET
 from urllib3 import HTTPResponse
 
 OFFICE, SITE, PING = "http://office:1", "http://site:2", "https://ping.example.com/1"
@@ -44,16 +44,16 @@ OFFICE, SITE, PING = "http://office:1", "http://site:2", "https://ping.example.c
     ],
 )
 def test_each_side_has_its_proxy_for_the_store_and_the_heartbeat(tmp_path, monkeypatch, query, of_controller, of_agent):
-    stores, pings = [parse_store(f"s3://b/prod?{query}")], []
+    stores, pings = [StoreSpec(parse_store(f"s3://b/prod?{query}"))], []
     monkeypatch.setattr(heartbeat, "ping", lambda options, **_result: pings.append(options.get("proxy")))
     url = Interview(SimpleNamespace(ask=lambda *_question: PING)).ask_heartbeat(stores)
-    variables = agents.plan_agent(make_host(), {}, {}, stores, is_node=True, heartbeat_url=url)["variables"]
-    assert (pings, variables["vault_snapshot_heartbeat"].get("proxy")) == ([of_controller], of_agent)
-    installed = variables["vault_snapshot_destinations"]
+    attachments = storage.Attachments()
+    assert (pings, attachments.add_heartbeat(url, stores).get("proxy")) == ([of_controller], of_agent)
+    installed = [dict(attachments.add_store(stores[0]))]
     (tmp_path / "config").write_text(json.dumps({"destinations": installed, "stores": installed}))
     config = read_config(str(tmp_path / "config"), {})
     assert [one[0]["proxies"].get("https") for one in config.values()] == [of_agent] * 2
-    assert storage.for_recovery(storage.for_controller(installed[0])) == stores[0]
+    assert storage.for_recovery(storage.for_controller(StoreSpec(installed[0]))) == stores[0]
 
 
 def test_the_password_of_a_proxy_stays_hidden():
@@ -128,5 +128,5 @@ def test_a_node_reports_the_escrow_that_the_controller_cannot_read(answer, prefi
     node = SimpleNamespace(facts={"configs": {"restore-test": config}, "escrows": reported})
     site, reader = SimpleNamespace(agents=[node], testers=[]), SimpleNamespace(read=lambda _keys: MARKS)
     cluster = SimpleNamespace(health=SimpleNamespace(cluster_id="id"))
-    stores = [locate_escrow(parse_store("s3://b/prod?retries=0"))]
+    stores = [StoreSpec(locate_escrow(parse_store("s3://b/prod?retries=0")))]
     assert observation._find_escrow(site, reader, cluster, stores, EMPTY) is fit

@@ -15,14 +15,25 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_en
     describe_python,
     install_wheels,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import Packages
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import PackageSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
+from unit.protection.test_agent_settings import VARIABLES, specify
 
 PYTHON = {"version": "3.9.2", "machine": "aarch64", "glibc": "2.31", "packages": {}}
 
 
+HOST, LOCKED = HostPlan(specify(VARIABLES)), PackageSettings.read(Basis({}))
+
+
 def list_pins(python, *, needs_optional=False):
     return dict(line.split()[0].split("==") for line in wheels.list_missing(python, needs_optional=needs_optional))
+
+
+def plan(packages, **variables):
+    host = HostPlan(specify({**VARIABLES, **variables}))
+    return wheels.Source(True, False, pytest.fail).plan(host, PYTHON, PackageSettings.read(Basis(packages)))
 
 
 def test_the_versions_are_those_for_the_python_of_the_host():
@@ -35,17 +46,15 @@ def test_the_versions_are_those_for_the_python_of_the_host():
 
 @pytest.mark.parametrize("variables", [{"vault_snapshot_wheels": "wheels"}, {"vault_snapshot_requirements": ["hvac"]}])
 def test_the_users_own_packages_are_left_to_pip_on_the_host(variables):
-    assert wheels.Source(True, False, print).plan(variables, PYTHON, [{"type": "gcs"}]) == Packages(
-        uses_pip=True, needs_optional=True
-    )
+    assert plan(variables, vault_store="gs://b") == Packages(uses_pip=True, needs_optional=True)
 
 
 @pytest.mark.parametrize(("rpo", "has_archive"), [(None, False), ("30m", False), ("10s", True), (10.0, True)])
 def test_only_a_host_with_the_log_archive_needs_msgpack(monkeypatch, rpo, has_archive):
     monkeypatch.setattr(wheels, "download", lambda pins, _python: " ".join(pins))
-    source = wheels.Source(True, False, pytest.fail)
-    assert ("msgpack==" in source.plan({}, PYTHON, [], rpo).wheels) == has_archive
-    assert source.plan({"vault_snapshot_wheels": "wheels"}, PYTHON, [], rpo).needs_log == has_archive
+    store = {"url": "s3://b", "log_key": "5a" * 32}
+    assert ("msgpack==" in plan({}, vault_store=store, vault_rpo=rpo).wheels) == has_archive
+    assert plan({"vault_snapshot_wheels": "wheels"}, vault_store=store, vault_rpo=rpo).needs_log == has_archive
 
 
 @pytest.fixture
@@ -78,15 +87,15 @@ def test_a_host_without_pip_gets_a_package_and_its_upgrade(publish, tmp_path):
     home, source = str(tmp_path / "home"), wheels.Source(True, False, pytest.fail)
     for version in (1, 2):
         publish(version)
-        plan = source.plan({}, describe_python(sys.executable, run, home), [])
+        plan = source.plan(HOST, describe_python(sys.executable, run, home), LOCKED)
         install_wheels(plan.wheels, sys.executable, run, home)
     assert [run([f"{home}/venv/bin/python", "-Ic", f"import only_{one}"])[0] for one in (1, 2)] == [1, 0]
-    assert source.plan({}, describe_python(sys.executable, run, home), []) == Packages()
+    assert source.plan(HOST, describe_python(sys.executable, run, home), LOCKED) == Packages()
 
 
 @pytest.mark.slow
 def test_a_wheel_with_another_hash_reaches_no_host(publish):
     publish(1, "0" * 64)
     warnings = []
-    assert not wheels.Source(True, False, warnings.append).plan({}, PYTHON, []).wheels
+    assert not wheels.Source(True, False, warnings.append).plan(HOST, PYTHON, LOCKED).wheels
     assert "Cannot download" in warnings[0]

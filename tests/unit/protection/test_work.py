@@ -6,16 +6,17 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict
 from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action._vault_agent_step import ActionModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.restore_test import specify_for_role
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, HostProof, Packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+from unit.protection.estate import carry
 
-TEST = {"vault_restore_test_stores": ["/srv/backups"]}
+TEST = specify_for_role({"vault_restore_test_stores": ["/srv/backups"]})
 
 
 def run_step(step, plan, host="a", **installed):
@@ -24,7 +25,7 @@ def run_step(step, plan, host="a", **installed):
     variables = {
         "inventory_hostname": host,
         "hostvars": {name: {Registered.INSTALL.value: result} for name, result in results.items()},
-        "__vault_protect_host_plan": json.loads(json.dumps(asdict(plan))),
+        "__vault_protect_host_plan": carry(plan),
     }
     task = SimpleNamespace(args={"step": step}, check_mode=False, async_val=0, no_log=False)
     connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))

@@ -20,8 +20,9 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_connecti
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import files, input_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError, VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import proxies, tls, transport
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import agents, own_connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import own_connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import Attachments
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import s3_client, sdk
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth, environment
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
@@ -167,8 +168,8 @@ def test_each_client_accepts_a_plain_intermediate_with_the_simulated_default_of_
 
 def test_a_relative_ca_directory_reaches_the_agent(shell):
     shell["VAULT_CAPATH"], copied = "cas", {}
-    agents.convert_connection(controller_connection({}), copied)
-    assert copied == {agents.CA_FILE: Path("root.pem").read_text()}
+    Attachments(files=copied).add_connection(controller_connection({}))
+    assert copied == {"/etc/custodes/vault-ca.pem": Path("root.pem").read_text()}
 
 
 def test_an_agent_needs_its_own_client_certificate_if_vault_requires_one(listener, shell):

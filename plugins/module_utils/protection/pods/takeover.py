@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 import re
 import time
@@ -15,15 +14,17 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ..backup import restore_note
-from ..kit.content import read_certificates
-from ..kit.namespace import SECRET, SavedNamespace
-from ..net.kubectl import Kubectl
-from ..stores.options import parse_stores
-from . import pod_job, storage
-from .saved_namespace import drop_key, withhold_key
-from .site import KIT_KEY
-from .storage import Options
+from ...backup import restore_note
+from ...kit.content import read_certificates
+from ...kit.namespace import SECRET, SavedNamespace
+from ...stores.spec import read_stores
+from ..declaration import Options
+from ..saved_agent import KIT_KEY
+from ..saved_namespace import drop_key, withhold_key
+from ..storage import name_secret
+from . import job
+from .manifest import CONFIG_FILE, get_volumes, name_revision
+from .target import open_kubectl
 
 _STORE = "vault_recovery_store"
 
@@ -38,9 +39,9 @@ def plan_takeover(
     pods, variables = request["kubernetes"], _update_variables(kit, request)
     secret, *cronjob = (_move(resource, saved, pods) for resource in (secret, *saved.cronjob))
     if key := request.get("store_credentials"):
-        store = parse_stores(kit[_STORE], _STORE)[0]
+        store = read_stores(kit[_STORE], _STORE)[0]
         secret["stringData"] = drop_key(secret["stringData"], store)
-        storage.for_agent(storage.merge(store, key), secret["stringData"])
+        secret["stringData"].update({name_secret(store, option): value for option, value in key.items() if value})
     if request["ca_cert"] and "ca.pem" in secret["stringData"]:
         secret["stringData"]["ca.pem"] = read_certificates(Path(request["ca_cert"])).decode()
     if pods["statefulset"] != saved.statefulset:
@@ -59,8 +60,9 @@ def _update_variables(kit: Mapping[str, Any], request: Mapping[str, Any]) -> Opt
             variables[f"vault_recovery_{name}"] = request[name]
     if key := request.get("kit_store_credentials" if kit.get(KIT_KEY) else "store_credentials"):
         for name in (_STORE, "vault_protect_store"):
-            first, *others = parse_stores(kit[name], name)
-            variables[name] = [storage.merge(first, key), *others]
+            stores = read_stores(kit[name], name)
+            stores[0] = stores[0].merge(key)
+            variables[name] = list(map(dict, stores))
         if kit.get(KIT_KEY):
             variables[KIT_KEY] = key
     return variables
@@ -71,34 +73,30 @@ def _move(resource: Options, saved: SavedNamespace, pods: Mapping[str, str]) -> 
     moved = deepcopy(resource)
     if moved["metadata"]["namespace"] == saved.namespace:
         moved["metadata"]["namespace"] = pods["namespace"]
-    if config := moved.get("data", {}).get("snapshot.json"):
+    if config := moved.get("data", {}).get(CONFIG_FILE):
         old = rf"//{re.escape(saved.statefulset)}(-active|-internal|)\.{re.escape(saved.namespace)}\.svc"
-        moved["data"]["snapshot.json"] = re.sub(old, rf"//{pods['statefulset']}\1.{pods['namespace']}.svc", config)
+        moved["data"][CONFIG_FILE] = re.sub(old, rf"//{pods['statefulset']}\1.{pods['namespace']}.svc", config)
     return moved
 
 
 def start_backups(objects: list[Options], request: Mapping[str, Any]) -> str:
     """Apply the CronJob, and return the snapshot that its first Job has stored. Raises CustodesError."""
-    pods = request["kubernetes"]
-    kubectl = Kubectl(
-        objects[0]["metadata"]["namespace"], pods.get("kubeconfig"), pods.get("context"), role="vault-snapshot"
-    )
+    kubectl = open_kubectl(request["kubernetes"], objects[0]["metadata"]["namespace"])
     note = {"format": restore_note.FORMAT, **request["note"], "restored_at": int(time.time())}
-    pod_job.apply(kubectl, add_note(objects, note))
-    return pod_job.run_job(kubectl)
+    job.apply(kubectl, add_note(objects, note))
+    return job.run_job(kubectl)
 
 
 def add_note(objects: list[Options], note: Options) -> list[Options]:
     """Return the objects with the note of the restore beside the configuration, so that no Job flags the restore."""
     objects, file = deepcopy(objects), Path(restore_note.NOTE_FILE).name
-    config = next(one for one in objects if "snapshot.json" in one.get("data", {}))
+    config = next(one for one in objects if CONFIG_FILE in one.get("data", {}))
     config["data"][file] = json.dumps(note)
     # The ConfigMap is immutable, so it needs a new name.
-    revision = hashlib.sha256(json.dumps(config).encode()).hexdigest()[:10]
-    old, new = config["metadata"]["name"], f"{pod_job.NAME}-{revision}"
+    old, new = config["metadata"]["name"], name_revision(json.dumps(config))
     config["metadata"]["name"] = new
     cronjob = next(one for one in objects if one["kind"] == "CronJob")
-    for volume in cronjob["spec"]["jobTemplate"]["spec"]["template"]["spec"]["volumes"]:
+    for volume in get_volumes(cronjob).values():
         if volume.get("configMap", {}).get("name") == old:
             volume["configMap"]["name"] = new
         if volume["name"] == "config":

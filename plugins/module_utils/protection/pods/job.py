@@ -9,23 +9,15 @@ import base64
 import json
 import re
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import Any
 
-from ..base.command_output import hide_in_output
-from ..base.errors import KubectlError, ProtectionError
-from ..base.text import escape_line
-from ..base.untrusted import DataError, load_json
-from ..net.kubectl import Kubectl
-
-Object = Mapping[str, Any]
-
-NAME = "vault-snapshot"
-"""Name of the CronJob, and the default name of its Secret and its service account."""
-PYTHON = "3.13"
-IMAGE = f"docker.io/library/python:{PYTHON}-slim"
-LABELS = {"app.kubernetes.io/name": NAME}
+from ...base.command_output import hide_in_output
+from ...base.errors import KubectlError, ProtectionError
+from ...base.text import escape_line
+from ...base.untrusted import DataError, load_json
+from ...net.kubectl import Kubectl
+from .manifest import LABELS, NAME, Object, get_pod, get_volumes
 
 _SELECTOR = f"--selector=app.kubernetes.io/name={NAME}"
 _TESTED = "custodes/tested-with"
@@ -53,7 +45,7 @@ def start(kubectl: Kubectl, objects: Sequence[Object]) -> str:
 def read_cronjob(kubectl: Kubectl) -> Object:
     """Return our CronJob, or {}. OpenBao's chart can give its own snapshot agent the same name."""
     cronjob = kubectl.get("cronjob", NAME, schema=dict) or {}
-    if cronjob and all(one["name"] != "custodes" for one in _get_pod(cronjob)["containers"]):
+    if cronjob and all(one["name"] != "custodes" for one in get_pod(cronjob)["containers"]):
         raise ProtectionError(
             f"The CronJob {kubectl.namespace}/{NAME} belongs to another tool. If that is the chart, set "
             "snapshotAgent.enabled=false. Otherwise, set vault_snapshot_kubernetes_namespace to another namespace."
@@ -61,24 +53,24 @@ def read_cronjob(kubectl: Kubectl) -> Object:
     return cronjob
 
 
-def read_settings(kubectl: Kubectl, cronjob: Object) -> str:
-    """Return the agent's configuration and time limit for `Deployed.from_text`, or ""."""
-    volume = _get_volumes(cronjob).get("config", {}).get("configMap")
+def read_objects(kubectl: Kubectl) -> list[Object]:
+    """Return our CronJob and the ConfigMap with its configuration, as far as they exist."""
+    cronjob = read_cronjob(kubectl)
+    if not cronjob:
+        return []
+    volume = get_volumes(cronjob).get("config", {}).get("configMap")
     configmap = kubectl.get("configmap", volume["name"], schema=dict) if volume else None
-    if not configmap:
-        return ""
-    deadline = cronjob["spec"]["jobTemplate"]["spec"].get("activeDeadlineSeconds")
-    return f"{configmap['data']['snapshot.json']}\nactiveDeadlineSeconds: {deadline}"
-
-
-def get_own_image(cronjob: Object) -> str:
-    """Return the image if it brings the agent's libraries, or else ""."""
-    return "" if "libraries" in _get_volumes(cronjob) else str(_get_pod(cronjob)["containers"][0]["image"])
+    return [cronjob, configmap or {}]
 
 
 def is_tested(cronjob: Object) -> bool:
     """Return whether the last call of `run_job` has succeeded."""
     return _TESTED in cronjob.get("metadata", {}).get("annotations", {})
+
+
+def mark_untested(kubectl: Kubectl) -> None:
+    """Let the next run of protect_vault test the CronJob."""
+    kubectl.run("annotate", "cronjob", NAME, f"{_TESTED}-")
 
 
 def apply(kubectl: Kubectl, objects: Sequence[Object], *, check_mode: bool = False) -> bool:
@@ -100,7 +92,7 @@ def run_job(kubectl: Kubectl) -> str:
     # A retry would only delay the reason. The time to live removes the Job of an interrupted run.
     spec = {**template, "backoffLimit": 0, "ttlSecondsAfterFinished": 3600}
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"generateName": f"{NAME}-now-"}, "spec": spec}
-    kubectl.run("annotate", "cronjob", NAME, f"{_TESTED}-")
+    mark_untested(kubectl)
     name = _send(kubectl, [job], "create")[0]["metadata"]["name"]
     try:
         snapshot = _read_result(kubectl, _wait(kubectl, name))
@@ -114,7 +106,7 @@ def run_job(kubectl: Kubectl) -> str:
 def prune(kubectl: Kubectl) -> bool:
     """Delete our ConfigMaps that neither the CronJob nor an unfinished Job mounts. Return whether there were any."""
     users = [read_cronjob(kubectl), *(job for job in _list(kubectl, "jobs") if not _find_end(job))]
-    volumes = json.dumps([_get_volumes(user) for user in users])
+    volumes = json.dumps([get_volumes(user) for user in users])
     outdated = [name for name in _list_configmaps(kubectl) if json.dumps(name.partition("/")[2]) not in volumes]
     delete(kubectl, outdated)
     return bool(outdated)
@@ -205,15 +197,6 @@ def _get_state(pod: Object, name: str) -> Object:
 def _find_end(job: Object) -> Object:
     conditions = job["status"].get("conditions", ())
     return next((one for one in conditions if one["type"] in ("Complete", "Failed") and one["status"] == "True"), {})
-
-
-def _get_pod(owner: Object) -> Object:
-    job = owner["spec"].get("jobTemplate", owner)
-    return dict(job["spec"]["template"]["spec"])
-
-
-def _get_volumes(owner: Object) -> Object:
-    return {volume["name"]: volume for volume in _get_pod(owner).get("volumes", ())}
 
 
 def _encode(secret: Object) -> Object:

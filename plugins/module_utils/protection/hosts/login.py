@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ..base.errors import ProtectionError, VaultError
-from ..vault import approle, auth
-from ..vault.connection import Connection
-from ..vault.snapshot_access import Access, Grant, grant, retire_others
+from ...base.errors import ProtectionError, VaultError
+from ...vault import approle, auth
+from ...vault.connection import Connection
+from ...vault.snapshot_access import Access, Grant, grant, retire_others
 
 
 class AgentLogin:

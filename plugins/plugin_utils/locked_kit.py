@@ -1,0 +1,31 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the recovery kit of a run, and read what it shows without its password."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_without_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.saved_agent import AGENT
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+
+
+def choose_directory(task_vars: Mapping[str, Any], given: str = "") -> str:
+    """Return `given`, or else vault_kit_directory, the kit that the run is inside of, or vault-kit."""
+    variables = read_set(task_vars["hostvars"]["localhost"], ["vault_kit_directory"])
+    enclosing = find_kit(task_vars["ansible_inventory_sources"])
+    return str(given or variables.get("vault_kit_directory") or enclosing or "vault-kit")
+
+
+def read_agent_settings(path: Path) -> dict[str, Any]:
+    """Return only the kit's variable with the agents' settings, or {}. The run reports a damaged kit later."""
+    with suppress(FileError):
+        return {name: value for name, value in read_kit_without_secrets(path).items() if name == AGENT}
+    return {}

@@ -1,0 +1,213 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the input of protect_vault from Ansible's variables."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.template import Templar
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import VAULT_CA
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import (
+    HostSettings,
+    PackageSettings,
+    PodSettings,
+    RestoreTestSettings,
+    RunSettings,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option, read_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_route import find_route
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import LONG, SHORT, select_pods
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import as_template
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_agent_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import read_manifest
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
+
+_ESCROW_STORES = "vault_escrow_stores"
+_OF_CLUSTER = [
+    *(name for name in RunSettings.list_variables() if name != _ESCROW_STORES),
+    *(f"vault_snapshot_{name}" for name in ("destinations", "recovery_role", "heartbeat")),
+    *(f"vault_recovery_{name}" for name in ("ca_cert", "tls_server_name", "resolve")),
+    *("vault_key_shares", "vault_protect_vault", LONG, SHORT),
+]
+_OF_HOST = [*HostSettings.list_variables(), *RestoreTestSettings.list_variables(), "vault_api_addr", "ansible_host"]
+
+
+class RunReader:
+    """Reads the input of protect_vault from Ansible's variables. The methods raise CustodesError and AnsibleError.
+
+    Attributes:
+        kit: the kit of `read_run`.
+    """
+
+    kit: CurrentKit
+
+    def __init__(self, templar: Templar, task_vars: Mapping[str, Any]) -> None:
+        self._templar, self._variables = templar, task_vars
+
+    def read_variables(self, nodes: list[str]) -> dict[str, Any]:
+        """Return the variables of the cluster. They may belong to the group all, or only to the group vault."""
+        variables = self._read("localhost", _OF_CLUSTER)
+        if nodes:
+            variables.update(self._read(nodes[0], _OF_CLUSTER))
+        if pods := select_pods(variables.get(LONG), variables.pop(SHORT, None)):
+            variables[LONG] = pods
+        if "vault_key_shares" in variables:
+            variables.setdefault("vault_protect_key_shares", variables.pop("vault_key_shares"))
+        # Its value may refer to secrets that the user passes only to the playbooks of the escrow.
+        with suppress(AnsibleError):
+            variables.update(self._read(next(iter(nodes), "localhost"), [_ESCROW_STORES]))
+        for name in ("vault_store", _ESCROW_STORES):
+            if stores := parse_stores(variables.pop(name, None), name):
+                variables[name] = list(map(_locate_ca, stores))
+        return variables
+
+    def _read(self, host: str, names: Sequence[str]) -> dict[str, Any]:
+        return read_set(self._variables["hostvars"][host], names)
+
+    def _read_role_variables(self, host: str, names: Sequence[str]) -> dict[str, Any]:
+        """Return the variables as a role on this host would see them. hostvars lacks the `vars` of import_playbook."""
+        of_play = {name: self._variables[name] for name in names if self._is_set_by_play(name)}
+        # As templates, only those variables of the host are evaluated that a value refers to.
+        of_host = {
+            name: as_template(f"{{{{ hostvars[__role_host]['{name}'] }}}}")
+            for name in self._variables["hostvars"][host]
+            if name.isidentifier()
+        }
+        variables = {**self._variables, **of_host, **of_play, "__role_host": host}
+        on_host = self._templar.copy_with_new_env(available_variables=variables)
+        values = {name: on_host.template(value) for name, value in of_play.items()}
+        return self._read(host, names) | read_set(values, values)
+
+    def _is_set_by_play(self, name: str) -> bool:
+        if not name.startswith("vault_") or self._variables.get(name) is None:
+            return False
+        inventory = self._variables["hostvars"][self._variables["inventory_hostname"]]
+        if name not in inventory:
+            return True
+        # The value may refer to a variable that only other hosts have.
+        with suppress(AnsibleError):
+            return bool(to_plain(self._templar.template(self._variables[name])) != to_plain(inventory[name]))
+        return False
+
+    def read_host(self, name: str, inspection: str) -> Host:
+        """Return a host. `inspection` is the variable with the result of vault_protection_host_info."""
+        result = to_plain(self._variables["hostvars"][name].get(inspection, {"msg": "it is not in the play."}))
+        if "host" not in result:
+            login = Registered.LOGIN.read(self._variables, name)
+            failure = login if login.get("unreachable") else result
+            raise ProtectionError(f"Cannot inspect {name}: {failure.get('msg')}")
+        return Host(name, self._read_role_variables(name, _OF_HOST), result["host"])
+
+    def read_run(self, options: Mapping[str, Any], variables: Mapping[str, Any], *, check_mode: bool) -> Run:
+        """Return the input for the options of the step prepare, and the result of `read_variables`."""
+        hosts, sites = {}, options.get("sites")
+        outdated = sites["record"]["outdated"] if sites else ()
+        for name in {name for group in ("nodes", "agents", "testers") for name in options[group]}:
+            if name in outdated:
+                hosts[name] = Host(name, self._read(name, ["vault_api_addr"]), {"server": {}})
+            else:
+                hosts[name] = self.read_host(name, options["facts"])
+
+        def list_inspected(group: str) -> list[Host]:
+            return [hosts[name] for name in options[group] if name not in outdated]
+
+        kit = self.kit = CurrentKit(self._templar, self._variables, variables.get("vault_kit_directory", ""))
+        variables = dict(variables, vault_kit_directory=str(kit.path))
+        if kit.is_inside:
+            variables = _prefer_environment(variables, kit.path)
+            variables["vault_kit_password"] = kit.find_password() or variables.get("vault_kit_password")
+        nodes, second, kit_hosts = list_inspected("nodes"), None, read_kit_hosts(kit.path)
+        if sites and options["nodes"]:
+            second = SecondSite(sites, {name: hosts[name] for name in options["nodes"]}, kit_hosts)
+            second.check()
+            nodes = second.running
+        admin = _read_admin(variables, nodes)
+        if second:
+            admin["url"] = second.choose_url(admin["url"])
+        if admin.get("kubernetes"):
+            variables = self._read_role_variables("localhost", PodSettings.list_variables()) | variables
+        return Run(
+            variables,
+            admin,
+            ask,
+            Display().display,
+            kit.read,
+            kit.write,
+            nodes=nodes,
+            agents=list_inspected("agents"),
+            testers=list_inspected("testers"),
+            check_mode=check_mode,
+            second=second,
+            kit=read_agent_settings(kit.path),
+            kit_hosts=list(kit_hosts),
+            is_in_kit=kit.is_inside,
+            read_manifest=read_manifest,
+        )
+
+
+def add_packages(plans: Mapping[str, HostPlan], run: Run) -> None:
+    """Add to each plan the Python packages that its host lacks."""
+    source = wheels.Source(uses_controller=True, check_mode=run.check_mode, warn=Display().warning)
+    for host in {host.name: host for host in (*run.agents, *run.testers)}.values():
+        if plan := plans.get(host.name):
+            plan.packages = source.plan(plan, host.facts["python"], PackageSettings.read(Basis(host.variables)))
+
+
+def _locate_ca(store: dict[str, Any]) -> dict[str, Any]:
+    return store | {"ca_cert": controller_path(store["ca_cert"])} if store.get("ca_cert") else store
+
+
+def _prefer_environment(settings: Mapping[str, Any], kit: Path) -> dict[str, Any]:
+    """Return the settings of a run inside a kit, whose own CA and server name count only if nothing else is set."""
+    current, own_ca = dict(settings), kit / VAULT_CA
+    given = settings.get("vault_recovery_ca_cert")
+    if given and Path(controller_path(given)).resolve() == own_ca.resolve():
+        current["vault_recovery_ca_cert"] = read_option(os.environ, "ca_cert") or given
+    if name := read_option(os.environ, "tls_server_name"):
+        current["vault_recovery_tls_server_name"] = name
+    return current
+
+
+def _read_admin(settings: Mapping[str, Any], nodes: list[Host]) -> dict[str, Any]:
+    """Return the options of the controller's connection and login. Raises CustodesError."""
+    admin = read_options(os.environ)
+    for name in ("ca_cert", "tls_server_name", "resolve", "kubernetes"):
+        admin[name] = settings.get(f"vault_recovery_{name}") or admin.get(name)
+    options: dict[str, Any] = {
+        name: value for name, value in {**admin, **settings.get("vault_protect_vault", {})}.items() if value
+    }
+    if unknown := sorted(options.keys() - {*CONNECTION_SPEC, *AUTH_SPEC}):
+        raise ProtectionError(
+            f"vault_protect_vault has {len(unknown)} unknown options. Use those of the Vault modules."
+        )
+    options = controller_connection(options, environment=False)
+    if options.get("kubernetes"):
+        return {**options, **find_route({**options, "kubernetes": select_pods(options["kubernetes"])})}
+    if not nodes:
+        raise ProtectionError(
+            "The inventory group vault has no hosts. Select the inventory with -i, or set vault_kubernetes."
+        )
+    return {**options, "url": options.get("url") or nodes[0].configured_address}
