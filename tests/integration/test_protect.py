@@ -838,7 +838,7 @@ def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
         in proof.prove(user.protect(vault_protect_test_on_nodes=False)["proof"], LocalNode, {}).text
     )
     assert user.take_over().hosts[user.host.name].restore_test is None
-    on_node = user.protect()["hosts"][user.host.name]["restore_test"]
+    on_node = user.protect(vault_protect_test_on_nodes=True)["hosts"][user.host.name]["restore_test"]
     on_node["server"]["logins_since"] = None
     assert carry(user.take_over().hosts[user.host.name].restore_test) == on_node
     tester = Host("tester", {}, {**user.host.facts, "has_program": True})
