@@ -5,7 +5,7 @@
 #
 # vault_restore_test_hosts  Host on which the timer runs. Default: the inventory group `vault_restore_test`.
 #
-# All other options are in roles/vault_restore_test/defaults/main.yml. See docs/guides/backups.md.
+# All other options are in roles/vault_restore_test/meta/argument_specs.yml. See docs/guides/backups.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

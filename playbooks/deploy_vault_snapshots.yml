@@ -7,7 +7,7 @@
 #   host, set vault_snapshot_only_on_leader to false.
 # vault_snapshot_kubernetes_manifest  Output path on the controller for the CronJob manifest, if Vault runs on Kubernetes.
 #
-# All other options are in roles/vault_snapshot/defaults/main.yml. For alerts, see docs/guides/backups.md.
+# All other options are in roles/vault_snapshot/meta/argument_specs.yml. For alerts, see docs/guides/backups.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

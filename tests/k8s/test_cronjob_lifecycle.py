@@ -88,7 +88,8 @@ def test_a_job_without_a_snapshot_gives_its_reason(kubernetes, namespace, monkey
     spec = {"schedule": "@yearly", "suspend": True, "jobTemplate": {"spec": {"template": {"spec": pod}}}}
     cronjob = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": pod_job.NAME}, "spec": spec}
     kubectl = Kubectl(namespace, str(kubernetes.kubeconfig))
+    pod_job.apply(kubectl, [cronjob])
     with pytest.raises(ProtectionError, match=reason):
-        pod_job.start(kubectl, [cronjob])
+        pod_job.run_job(kubectl)
     assert not pod_job.is_tested(pod_job.read_cronjob(kubectl))
     assert not kubectl.run("get", "jobs", "--output=name")

@@ -36,12 +36,6 @@ _NEW_NODE = ("TriggeredScaleUp", "Nominated")
 """The events of the Cluster Autoscaler and of Karpenter."""
 
 
-def start(kubectl: Kubectl, objects: Sequence[Object]) -> str:
-    """Apply the objects, run one Job, and return the name of the snapshot that it has stored."""
-    apply(kubectl, objects)
-    return run_job(kubectl)
-
-
 def read_cronjob(kubectl: Kubectl) -> Object:
     """Return our CronJob, or {}. OpenBao's chart can give its own snapshot agent the same name."""
     cronjob = kubectl.get("cronjob", NAME, schema=dict) or {}
