@@ -50,7 +50,11 @@ def to_plain(value: Any) -> Any:
         return {to_plain(str(name)): to_plain(item) for name, item in value.items()}
     if isinstance(value, (list, tuple)):
         return [to_plain(item) for item in value]
-    return value if value is None or isinstance(value, (bool, int, float)) else "".join([str(value)])
+    if value is None or isinstance(value, bool):
+        return value
+    if isinstance(value, (int, float)):
+        return int(value) if isinstance(value, int) else float(value)
+    return "".join([str(value)])
 
 
 def read_variable(variables: Mapping[str, Any], name: str) -> Any:

@@ -361,6 +361,7 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
         vault_snapshot_kubernetes_image="registry.example.com/vault-snapshot:1",
         vault_snapshot_kubernetes_secret="vault-snapshot",
         vault_snapshot_kubernetes_ca_configmap="vault-ca",
+        vault_snapshot_kubernetes_resources={"limits": {"cpu": 2}, "requests": {"cpu": 0.5}},
         vault_snapshot_vault=site.config()["vault"],
     )
     assert finished.rc == 0, finished.output
@@ -378,6 +379,7 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     assert {name for name, _code in sources.items() - on_host.items()} == {"custodes/agent/pod.py"}
     pod = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]
+    assert container["resources"] == {"limits": {"cpu": 2}, "requests": {"cpu": 0.5}}
     assert {mount["name"] for mount in container["volumeMounts"]} == {volume["name"] for volume in pod["volumes"]}
     assert len(json.dumps(config)) < 2**18, "larger than the annotation that kubectl apply creates"
 

@@ -49,7 +49,7 @@ def _iter_losses(earlier: StoreSpec, later: StoreSpec) -> Iterator[str]:
     if was_encrypted and later.get("server_side_encryption") == "none":
         yield "new snapshots have no server-side encryption"
     if "retention" in earlier and later.get("retention") and _deletes_more(earlier, later):
-        yield "the retention deletes snapshots that it keeps today"
+        yield f"the retention goes from {_describe_retention(earlier)} to {_describe_retention(later)}"
 
 
 def _get_lock(store: StoreSpec) -> tuple[int, float]:
@@ -65,6 +65,11 @@ def _has_weaker_lock(earlier: StoreSpec, later: StoreSpec) -> bool:
 def _describe_lock(store: StoreSpec) -> str:
     mode = store.get("object_lock_mode")
     return f"{mode} for {_get_lock(store)[1]:g} days" if mode else "none"
+
+
+def _describe_retention(store: StoreSpec) -> str:
+    rules = sorted((store["retention"] or {}).items())
+    return " ".join(f"{name}={value}" for name, value in rules) or "unlimited"
 
 
 def _deletes_more(earlier: StoreSpec, later: StoreSpec) -> bool:

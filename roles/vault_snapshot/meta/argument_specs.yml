@@ -47,7 +47,9 @@ argument_specs:
         default: 2
         version_added: 1.2.0
       vault_snapshot_name:
-        description: Name of the cluster in the units, directories and metrics, if this host backs up several clusters.
+        description:
+          - Name of the cluster in the units, directories and metrics, if this host backs up several clusters.
+          - It does not rename the CronJob, so each cluster needs its own namespace.
         type: str
         default: ""
       vault_snapshot_io_class:

@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.se
     RestoreTestSettings,
     RunSettings,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 from tools.checkout import ROOT
 
@@ -64,6 +65,12 @@ def test_the_manual_names_each_setting_of_the_agents_that_does_not_persist():
     page = (ROOT / "docs/reference/protection.md").read_text()
     settings = [*list_settings("vault_snapshot").values(), *list_settings("vault_restore_test").values()]
     assert [one.variable for one in settings if one.kept is Kept.NOWHERE and f"`{one.variable}`" not in page] == []
+
+
+def test_numbers_from_a_file_of_variables_reach_the_manifest():
+    """Ansible gives them types of its own, which PyYAML cannot write."""
+    loaded = DataLoader().load("{runAsUser: 1000, cpu: 0.5, runAsNonRoot: true}")
+    assert "runAsUser: 1000\ncpu: 0.5\nrunAsNonRoot: true\n" in format_manifest([to_plain(loaded)])
 
 
 def test_the_playbook_documents_each_of_its_own_settings():
