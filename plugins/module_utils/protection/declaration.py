@@ -82,6 +82,7 @@ def declare(
     default: Any, parse: Callable[[Any], Any], kept: Kept = Kept.KIT, *, variable: str = "", may_be_empty: bool = False
 ) -> Any:
     """Return a field of `Settings`. Without `variable`, the class's prefix and the field's name make that name."""
+    # pylint: disable-next=invalid-field-call
     return field(metadata={"setting": Setting(default, parse, kept, variable, may_be_empty)})
 
 

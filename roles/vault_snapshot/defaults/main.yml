@@ -40,12 +40,8 @@ vault_snapshot_kubernetes_service_account: ""
 vault_snapshot_kubernetes_resources: {}
 vault_snapshot_kubernetes_labels: {}
 vault_snapshot_kubernetes_annotations: {}
-vault_snapshot_kubernetes_security_context:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  seccompProfile: {type: RuntimeDefault}
+# As a template, this default is replaced whole, also with hash_behaviour=merge.
+vault_snapshot_kubernetes_security_context: "{{ __vault_snapshot_kubernetes_security_context_default }}"
 vault_snapshot_kubernetes_namespace: vault
 vault_snapshot_kubernetes_schedule: "{{ __vault_snapshot_plan.kubernetes_schedule }}"
 vault_snapshot_kubernetes_deadline: "{{ __vault_snapshot_plan.kubernetes_deadline }}"

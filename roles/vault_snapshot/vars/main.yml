@@ -6,6 +6,12 @@ __vault_snapshot_nightly_retention: "{{ {} if __vault_snapshot_plan.config else 
 __vault_snapshot_local_store: >-
   {{ {'type': 'filesystem', 'path': '/var/backups/vault' ~ __vault_snapshot_suffix} | combine(__vault_snapshot_nightly_retention) }}
 __vault_snapshot_default_destinations: "{{ vault_store | default([__vault_snapshot_local_store], true) }}"
+__vault_snapshot_kubernetes_security_context_default:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  seccompProfile: {type: RuntimeDefault}
 
 # Ansible also accepts a list as one string with commas.
 __vault_snapshot_has_list: "{{ vault_snapshot_requirements is not string or vault_snapshot_requirements is match('[^/]*[<>=,]') }}"
