@@ -46,6 +46,8 @@ _VOLATILE = ("/run/", "/var/run/", "/proc/", "/sys/")
 _SYSTEM_PROGRAMS = ("/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/")
 _UNIT_DIRECTORIES = ("WorkingDirectory", "ReadWritePaths", "ReadOnlyPaths", "InaccessiblePaths")
 _WRITTEN_FILES = ("log_file", "pid_file", "file_path")
+_PLUGIN_METADATA = ("metadata.json", "metadata.json.sig")
+"""Vault verifies these files of an official plugin at each unseal, and no node becomes active without them."""
 _SEAL_VARIABLE = re.compile(r"_(?:SEAL|WRAPPER|HSM|AZUREKEYVAULT)_")
 _SDK_VARIABLES = {
     "awskms": "AWS_",
@@ -341,7 +343,7 @@ class Capture:
         self._tree.add_directory(directory)
         commands = [stanza.options.get("command") for stanza in self._config.kms_plugins]
         # The server's user may control this directory, and must not make root upload a file that it cannot read.
-        for path in run_as_server(self._process, partial(_list_programs, directory)):
+        for path in run_as_server(self._process, partial(_list_plugin_files, directory)):
             self._tree.add_large(path)["is_for_seal"] = os.path.relpath(path, directory) in commands
 
     def _add_directories(self, data_path: str, audit_logs: Sequence[str]) -> None:
@@ -394,6 +396,7 @@ def _read_only_certificates(path: str) -> str:
     return "" if "PRIVATE KEY" in text else select_certificates(text)
 
 
-def _list_programs(directory: str) -> list[str]:
+def _list_plugin_files(directory: str) -> list[str]:
     paths = [os.path.join(parent, name) for parent, _directories, names in os.walk(directory) for name in names]
-    return sorted(path for path in paths if os.path.isfile(path) and os.access(path, os.R_OK | os.X_OK))
+    readable = [path for path in paths if os.path.isfile(path) and os.access(path, os.R_OK)]
+    return sorted(path for path in readable if os.access(path, os.X_OK) or os.path.basename(path) in _PLUGIN_METADATA)

@@ -22,7 +22,7 @@ from .seal import Seal
 _EARLIER_KEYWORDS = {"storage": "backend", "ha_storage": "ha_backend"}
 _FLAGS = ("-config", "--config")
 SEAL_KEYWORDS = ("hsm", "seal", "kms")
-_VARIABLE = re.compile(r"""(?ms)^[ \t]*(\w+)[ \t]*=[ \t]*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\n]*))""")
+_VARIABLE = re.compile(r"""(?ms)^[ \t]*(\w+)[ \t]*=[ \t]*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|((?:[^\n\\]|\\.)*))""")
 
 
 class Stanza(NamedTuple):
@@ -112,6 +112,10 @@ class Configuration:
             seals.append(Seal.resolve(kind, {}, environment))
         return sorted(seals, key=lambda seal: is_true(seal.options.get("disabled")))
 
+    def list_active_seals(self, environment: Mapping[str, str]) -> list[Seal]:
+        """Return the seals that no migration has disabled."""
+        return [seal for seal in self.list_seals(environment) if not is_true(seal.options.get("disabled"))]
+
     def _list_storages(self) -> list[Stanza]:
         return [stanza for stanza in map(self.get_stanza, ("ha_storage", "storage")) if stanza]
 
@@ -135,7 +139,10 @@ def parse_environment(text: str) -> dict[str, str]:
     """Return the variables in an environment file of systemd."""
     variables = {}
     for name, double_quoted, single_quoted, bare in _VARIABLE.findall(text):
-        variables[name] = re.sub(r'\\(["\\$`])', r"\1", double_quoted) or single_quoted or bare.strip()
+        # A backslash before a line break continues the value. Without quotes, it escapes every other character.
+        in_quotes = re.sub(r'\\\n|\\(["\\$`])', r"\1", double_quoted)
+        without_quotes = re.sub(r"\\\n|\\(.)", r"\1", bare.strip())
+        variables[name] = in_quotes or single_quoted or without_quotes
     return variables
 
 
