@@ -32,13 +32,13 @@ options:
 EXAMPLES = r"""
 - name: Show the result
   ansible.builtin.debug:
-    msg: "{{ 'storage raft { node_id = 1 }' | custodes.security_dr._server_settings('vault.hcl') }}"
+    msg: "{{ 'seal transit {}' | custodes.security_dr._server_settings('vault.hcl') }}"
 """
 
 RETURN = r"""
 _value:
   description:
-    - C(node_id), C(path), C(joins_as_non_voter) and C(has_kms_plugin).
+    - C(seal_types), C(joins_as_non_voter) and C(has_kms_plugin).
     - C(problem) is the reason why the text cannot be read, or is empty.
   type: dict
 """
@@ -55,8 +55,7 @@ def server_settings(text: str | None, name: str) -> dict[str, Any]:
     raft = config.raft_options
     return {
         "problem": problem,
-        "node_id": str(raft.get("node_id", "")),
-        "path": str(raft.get("path", "")),
+        "seal_types": [seal.type for seal in config.list_seals({})],
         "joins_as_non_voter": is_true(raft.get("retry_join_as_non_voter")),
         "has_kms_plugin": bool(config.kms_plugins),
     }

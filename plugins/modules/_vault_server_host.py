@@ -28,10 +28,11 @@ options:
     description:
       - V(capture) describes the running server, and V(upload) stores its large files.
       - V(survey), V(install) and V(start) build a server on a blank host.
+      - V(check) fails if a deployment would harm a node with data.
       - V(apply) creates an account, directories and files on any host.
     type: str
     required: true
-    choices: [capture, upload, survey, install, start, apply]
+    choices: [capture, upload, survey, install, start, check, apply]
   job:
     description: Inputs of the step.
     type: dict
@@ -59,6 +60,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
     blank_host,
+    living_node,
     server_capture,
     server_upload,
     tls_files,
@@ -78,7 +80,7 @@ def main() -> None:
             "step": {
                 "type": "str",
                 "required": True,
-                "choices": ["capture", "upload", "survey", "install", "start", "apply"],
+                "choices": ["capture", "upload", "survey", "install", "start", "check", "apply"],
             },
             "job": {"type": "dict", "required": True},
         },
@@ -120,6 +122,10 @@ def main() -> None:
         blank_host.start(run, server["service"], server["port"])
         return {"changed": True}
 
+    def check() -> Result:
+        living_node.check(run, job)
+        return {"changed": False}
+
     def apply() -> Result:
         if "account" in job:
             installer.add_account(job["account"], corrects=True)
@@ -128,7 +134,7 @@ def main() -> None:
 
     if check_mode and module.params["step"] in ("install", "start"):
         module.exit_json(changed=True)
-    steps = {step.__name__: step for step in (capture, upload, survey, install, start, apply)}
+    steps = {step.__name__: step for step in (capture, upload, survey, install, start, check, apply)}
     module.run(steps[module.params["step"]])
 
 

@@ -119,6 +119,10 @@ options:
     description: Whether to refuse a configuration that removes the static seal key or changes an C(audit) stanza.
     type: bool
     default: false
+  backup_directory:
+    description: Directory that gets a copy of each replaced file, in a subdirectory that only root can read.
+    type: path
+    version_added: 1.3.0
   started_file:
     description:
       - Path to a file that the unit touches as root when it starts Vault. Used to compute RV(newer_than_start).
@@ -204,6 +208,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "certificates": {"type": "list", "elements": "dict", "default": [], "options": CERTIFICATE},
     "directories": {"type": "list", "elements": "dict", "default": [], "options": DIRECTORY},
     "protect_data": {"type": "bool", "default": False},
+    "backup_directory": {"type": "path"},
     "started_file": {"type": "path", "default": "/run/vault.started"},
 }
 
@@ -234,6 +239,7 @@ def main() -> None:
             config=TextFile(options["config_file"], options["config"]),
             validation_config=options["validation_config"],
             unit=TextFile(options["unit_file"], options["unit"]),
+            backup_directory=options["backup_directory"] or "",
         )
         files = ServerFiles(desired, run, check=module.check_mode)
         result = files.apply(options["protect_data"])

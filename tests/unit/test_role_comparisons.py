@@ -59,28 +59,6 @@ def holds(templar: Templar, conditions: Any) -> bool:
 
 
 @pytest.mark.parametrize(
-    ("path", "refused"), [("data", False), ("data/", False), (".//data", False), ("link", False), ("Data", True)]
-)
-def test_data_directory_is_compared_by_identity(tmp_path: Path, path: str, refused: bool) -> None:
-    (tmp_path / "data").mkdir()
-    (tmp_path / "data/vault.db").touch()
-    (tmp_path / "link").symlink_to("data")
-    variables: dict[str, Any] = {"vault_server_data_path": f"{tmp_path}/{path}", "vault_server_node_id": "a"}
-    variables |= installed(
-        f'# node_id = "old"\nbackend raft {{ retry_join {{}} path = "{tmp_path}/data" node_id = "a" }}'
-    )
-    task, templar = find("vault_server", "preflight", "has Raft data", **variables)
-    results = []
-    for item in templar.template(task["loop"]):
-        file = Path(item, "vault.db")
-        identity = {"dev": file.stat().st_dev, "inode": file.stat().st_ino} if file.exists() else {}
-        results.append({"item": item, "stat": {"exists": file.exists(), **identity}})
-    variables["__vault_server_data"] = {"results": results}
-    task, templar = find("vault_server", "preflight", "would change", **variables)
-    assert holds(templar, task["when"]) is refused
-
-
-@pytest.mark.parametrize(
     ("old", "extra", "refused"), [("", "a = <<E\nb\nE", False), ("a {", "", True), ("", "a {", True)]
 )
 def test_configuration_that_cannot_be_parsed_stops_the_server_role(old, extra, refused):

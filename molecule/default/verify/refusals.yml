@@ -48,6 +48,23 @@
             that: >-
               (".hcl is '" ~ inventory_hostname ~ "'") in ansible_failed_result.msg
 
+    - name: Verify that the role refuses to remove the seal
+      vars:
+        vault_server_seal_type: shamir
+        vault_server_environment: {}
+      block:
+        - name: Run the role without the variables of the seal
+          ansible.builtin.include_role:
+            name: custodes.security_dr.vault_server
+
+        - name: Record that the role removed the seal
+          ansible.builtin.set_fact:
+            accepted: seal
+      rescue:
+        - name: Check that the error names the seal
+          ansible.builtin.assert:
+            that: "'the seal awskms' in ansible_failed_result.msg"
+
     - name: Read the file timestamps after the refused changes
       ansible.builtin.raw: *state
       changed_when: false

@@ -51,7 +51,10 @@ class Installer:
         self.changes: list[str] = []
 
     def add_account(self, account: Account, *, corrects: bool = False) -> None:
-        """Create the user and its groups. With `corrects`, an existing user also gets the home and the shell."""
+        """Create the user and its groups. With `corrects`, an existing user also gets the shell.
+
+        Its home stays, because usermod refuses to change that while the server runs.
+        """
         name, (primary, *others) = account["name"], account["groups"]
         for group in account["groups"]:
             if _find_gid(group) < 0:
@@ -60,8 +63,8 @@ class Installer:
         user = _find_user(name)
         if user is None:
             self._change(f"user {name}", "useradd", "--system", "--no-create-home", *login, "-g", primary, name)
-        elif corrects and (user.pw_dir, user.pw_shell) != (account["home"], account["shell"]):
-            self._change(f"user {name}", "usermod", *login, name)
+        elif corrects and user.pw_shell != account["shell"]:
+            self._change(f"user {name}", "usermod", "-s", account["shell"], name)
         current = os.getgrouplist(name, user.pw_gid) if user else []
         if missing := [group for group in others if _find_gid(group) not in current]:
             self._change(f"groups of {name}", "usermod", "--append", "--groups", ",".join(missing), name)

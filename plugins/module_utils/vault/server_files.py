@@ -17,6 +17,7 @@ import re
 import stat
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from datetime import datetime, timezone
 from typing import NamedTuple, Optional
 
 from ..base.errors import VaultConfigError
@@ -44,6 +45,9 @@ _COLOR = re.compile(r"\x1b\[[0-9;]*m")
 # Vault only warns about an unknown option and ignores it. Treat this as an error, because it may be a typo.
 _UNKNOWN_OPTION = "Unknown or unsupported"
 _CRASH = "panic: "
+# Vault's check trusts only the roots in the server's own file, which normally has none.
+_UNKNOWN_ROOT = "Failed to verify intermediate certificate: x509: certificate signed by unknown authority"
+_END_OF_CERTIFICATE = "-----END CERTIFICATE-----"
 _PROBLEM = re.compile(rf"failure \] .{{1,500}}: |{_UNKNOWN_OPTION}")
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
@@ -97,6 +101,7 @@ class DesiredState(NamedTuple):
         config: configuration of Vault.
         validation_config: configuration for the validation, with `STAGE` as the path of the temporary directory.
         unit: systemd unit.
+        backup_directory: gets a private copy of each replaced file, unless it is empty.
     """
 
     program: str
@@ -107,6 +112,7 @@ class DesiredState(NamedTuple):
     config: TextFile
     validation_config: str
     unit: TextFile
+    backup_directory: str = ""
 
 
 class Outcome(NamedTuple):
@@ -165,8 +171,26 @@ class ServerFiles:
                 self._create_directory(directory)
             # Until now, the previous owner of a directory could replace a file that was up to date.
             pending = [one for one in changes if one in pending or read(one.path, MAX_FILE_BYTES) != one.after]
+            self._keep_replaced(pending)
             apply_changes(pending)
         return Outcome(changed + [change.path for change in pending], [self._diff(change) for change in pending])
+
+    def _keep_replaced(self, changes: Sequence[Change]) -> None:
+        """The files may have the only copy of a seal's token or of a key."""
+        replaced = {path: old.data for path, old, new in changes if old and new and old.data != new.data}
+        if not (replaced and self._desired.backup_directory):
+            return
+        now = datetime.now(timezone.utc).strftime("%Y%m%dT%H%M%S.%fZ")
+        directory = os.path.join(self._desired.backup_directory, now)
+        try:
+            set_up_directory(directory, 0o700, *self._root)
+        except OSError as error:
+            raise VaultConfigError(
+                f"Cannot keep the current files in {directory}: {explain(error)}. No file was replaced. Fix the "
+                "cause, then run this again."
+            ) from error
+        for path, data in replaced.items():
+            put(os.path.join(directory, path.strip("/").replace("/", "_")), Content(data, 0o600, *self._root))
 
     def newer_than(self, started_file: str) -> bool:
         """Return whether the program, or a file that it reads only at startup, is newer than `started_file`.
@@ -238,7 +262,7 @@ class ServerFiles:
         with validation_directory("vault-check-", VaultConfigError) as stage:
             set_up_directory(stage, 0o750, self._root[0], user.gid)
             set_up_directory(f"{stage}/data", 0o700, user.uid, user.gid)
-            texts = {certificate.name: (certificate.content, user.gid, 0o640) for certificate in desired.certificates}
+            texts = {one.name: (_prepare_for_check(one), user.gid, 0o640) for one in desired.certificates}
             texts["vault.hcl"] = (desired.validation_config.replace(STAGE, stage), user.gid, 0o640)
             texts["vault.env"] = (desired.environment.content, self._root[1], 0o600)
             for name, (text, gid, mode) in texts.items():
@@ -272,8 +296,11 @@ class ServerFiles:
         if _CRASH in err:
             # Retry without the auto-unseal check. OpenBao 2.6.2 and 2.7.2 crash in that check and print no result.
             code, out, err = self._run([*command, "-skip=Check Autounseal Encryption"])
+        problems = parse_problems(out)
+        lacks_only_root = bool(problems) and all(_UNKNOWN_ROOT in problem for problem in problems)
         # Exit code 2 means that there are only warnings, or that the program crashed.
-        if code not in (0, 2) or _CRASH in err or _UNKNOWN_OPTION in out:
+        is_accepted = code in (0, 2) or lacks_only_root
+        if not is_accepted or _CRASH in err or _UNKNOWN_OPTION in out:
             for value in sorted(_list_values(self._desired.environment.content), key=len, reverse=True):
                 out, err = out.replace(value, HIDDEN.strip()), err.replace(value, HIDDEN.strip())
             output = "; ".join(parse_problems(out)) or (out + err).strip()
@@ -291,6 +318,13 @@ class ServerFiles:
         if code != 0:
             output = (out + err).strip().replace(unit, self._desired.unit.path)
             raise VaultConfigError(f"systemd rejected the new unit: {output[-1500:]} Nothing was changed.")
+
+
+def _prepare_for_check(certificate: Certificate) -> str:
+    """Return only the leaf of the server's chain. After an unknown root, Vault would not check the leaf's dates."""
+    leaf, end, issuers = certificate.content.partition(_END_OF_CERTIFICATE)
+    is_chain = certificate.name == "server.pem" and _END_OF_CERTIFICATE in issuers
+    return f"{leaf}{end}\n" if is_chain else certificate.content
 
 
 def _list_values(environment: str) -> list[str]:

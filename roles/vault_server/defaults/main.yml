@@ -56,7 +56,7 @@ vault_server_tls_key_file: "{{ vault_server_config_directory }}/tls/server.key"
 vault_server_seal_type: shamir
 vault_server_seal_options: {}
 vault_server_environment: {}
-# If the node already holds data, refuse to remove the static seal key, and refuse to change or remove an audit stanza.
+# If the node already holds data, refuse to remove the seal or the static seal key, and refuse to change or remove an audit stanza.
 vault_server_protect_data: true
 # OpenBao KMS plugin, with the keys archive, checksum and command. OpenBao 2.7 and newer need a plugin for a cloud KMS seal.
 vault_server_kms_plugin: {}

@@ -6,7 +6,7 @@ argument_specs:
       - Installs, configures and starts Vault on the hosts of an inventory group. Each host needs C(vault_api_addr).
       - Validates a new configuration with Vault before it replaces the current one. Restarts running nodes one at a
         time, the leader last, and only while all other nodes serve requests.
-      - Refuses to change the data directory or node ID of a node that already holds data.
+      - Refuses to change the data directory or node ID of a node that already holds data, or to remove its seal.
     options:
       vault_server_tls_cert:
         description: File on the controller with the node's certificate. Leave it empty if another tool writes
@@ -147,7 +147,7 @@ argument_specs:
         description: Path to the private key on the host. The default is C(tls/server.key) in O(vault_server_config_directory).
         type: path
       vault_server_protect_data:
-        description: Whether to refuse, on a node with data, to remove the static seal key, or to change or remove an C(audit) stanza.
+        description: Whether to refuse, on a node with data, to remove the seal or the static seal key, or to change or remove an C(audit) stanza.
         type: bool
         default: true
       vault_server_kms_plugin:

@@ -46,6 +46,7 @@
       - {path: "{{ vault_server_data_path }}", mode: "0700", user_owned: true}
       - {path: "{{ vault_server_log_directory }}", mode: "0750", user_owned: true}
     protect_data: "{{ vault_server_protect_data | bool and __vault_server_has_data }}"
+    backup_directory: /var/backups/custodes-replaced
     started_file: "{{ __vault_server_started_file }}"
   register: __vault_server_written
 

@@ -89,27 +89,23 @@
     msg: "{{ __vault_server_old_settings.problem or __vault_server_extra_settings.problem }} Nothing was changed."
   when: __vault_server_old_settings.problem | length > 0 or __vault_server_extra_settings.problem | length > 0
 
+- name: Fail if a node with data would lose its data directory, its node ID or its seal
+  custodes.security_dr._vault_server_host:
+    step: check
+    job:
+      service: "{{ vault_server_service }}"
+      port: "{{ vault_server_listen_address | regex_search('[0-9]+$') }}"
+      config_file: "{{ __vault_server_config_file }}"
+      environment_file: "{{ __vault_server_environment_file }}"
+      data_path: "{{ vault_server_data_path }}"
+      node_id: "{{ vault_server_node_id | string }}"
+      seal_types: >-
+        {{ [vault_server_seal_type] + __vault_server_extra_settings.seal_types
+        + vault_server_environment | dictsort | selectattr(0, 'in', ['VAULT_SEAL_TYPE', 'BAO_SEAL_TYPE']) | map('last') | list }}
+      protects_seal: "{{ vault_server_protect_data | bool }}"
+
 - name: Check whether the host has Raft data
   ansible.builtin.stat:
-    path: "{{ item }}/vault.db"
+    path: "{{ vault_server_data_path }}/vault.db"
     get_checksum: false
-  loop: "{{ [vault_server_data_path, __vault_server_old_settings.path] | select | unique(case_sensitive=true) }}"
   register: __vault_server_data
-
-- name: Fail if the data directory or node ID of an existing node would change
-  ansible.builtin.fail:
-    msg: >-
-      Cannot configure {{ inventory_hostname }}: it has Raft data in {{ __vault_server_holding | join(' and ') }}, and
-      its node ID in {{ __vault_server_config_file }} is '{{ __vault_server_old_settings.node_id | default('(unknown)', true) }}'.
-      If the role applied vault_server_node_id={{ vault_server_node_id }} and vault_server_data_path={{ vault_server_data_path }},
-      the node would lose its data or its cluster membership. Nothing was changed. Set both options to the existing values. To
-      create a new node instead, remove the old node from the cluster ('{{ __vault_server_traits.command }} operator raft remove-peer') and wipe its
-      data directory yourself.
-  vars:
-    __vault_server_holding: "{{ __vault_server_data.results | selectattr('stat.exists') | map(attribute='item') | list }}"
-    # Two paths can lead to the same database, for example with a trailing slash or through a link.
-    __vault_server_files: "{{ __vault_server_data.results | map(attribute='stat') }}"
-    __vault_server_identities: "{{ __vault_server_files | map(attribute='dev', default=0) | zip(__vault_server_files | map(attribute='inode', default=0)) }}"
-  when:
-    - __vault_server_holding | length > 0
-    - __vault_server_old_settings.node_id != vault_server_node_id or __vault_server_identities | unique | length > 1

@@ -51,7 +51,7 @@ __vault_server_join_advice: >-
 __vault_server_unseal_advice: >-
   To unseal the nodes, set vault_server_unseal_keys. Or run 'bao operator unseal' with the cluster's key shares on one node after the other.
   Then run the playbook again, which checks that no node of this site votes.
-__vault_server_has_data: "{{ __vault_server_data.results | default([]) | selectattr('stat.exists') | length > 0 }}"
+__vault_server_has_data: "{{ __vault_server_data.stat.exists | default(false) }}"
 # Only an empty node joins. A node with data keeps its setting, so that a failover causes no restart at the next deployment.
 __vault_server_joins_other_site: >-
   {{ __vault_server_site | length > 0

@@ -45,6 +45,9 @@ FILES = {
     "release/vault": "#!/bin/sh\necho Vault v1.21.4\n",
     "plugins/kms": "#!kms",
     "plugins/aws": "#!aws",
+    "plugins/official/metadata.json": "{}",
+    "plugins/official/metadata.json.sig": "signature",
+    "plugins/official/notes.txt": "hush",
     "start.sh": "#!/bin/sh\n# hush\nset -eu\nexport PIN='hush 1'\nexport VAULT_RAFT_NODE_ID=$(hostname)\n"
     'exec ROOT/vault server -config=ROOT/conf "$@"\n',
     "conf/main.hcl": """# hush
@@ -153,7 +156,21 @@ def test_a_lost_seal_is_left_out(saved):
     server = make_plan(saved, is_seal_lost=True)["server"]
     assert "awskms" not in join_texts(server)
     assert not any(need["is_for_seal"] for need in server["needs"])
-    assert [Path(entry["path"]).name for entry in select(server["entries"], "large")] == ["vault", "aws"]
+    assert [Path(entry["path"]).name for entry in select(server["entries"], "large")][:2] == ["vault", "aws"]
+    assert not any(entry["path"].endswith("/kms") for entry in server["entries"])
+
+
+def test_an_official_plugin_is_saved_with_its_signed_metadata(saved):
+    files = [Path(entry["path"]) for entry in select(saved["entries"], "large")]
+    assert [file.name for file in files if file.parent.name == "official"] == ["metadata.json", "metadata.json.sig"]
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [("a,\\\nb", "a,b"), ('"a,\\\nb"', "a,b"), ("'a,\\\nb'", "a,\\\nb"), ("a\\\\", "a\\"), ("a\\ b ", "a b")],
+)
+def test_a_backslash_in_an_environment_file_works_as_in_systemd(text, value):
+    assert parse_environment(f"NO_PROXY={text}\nNEXT=1\n") == {"NO_PROXY": value, "NEXT": "1"}
 
 
 def test_secrets_are_quoted_for_their_file(saved):
@@ -233,6 +250,13 @@ def test_installation_needs_a_blank_host_and_resumes(saved, root, tmp_path, monk
         [f"{root}/license"],
         [*uploads],
     )
+
+
+def test_an_existing_user_keeps_its_home(saved):
+    commands = []
+    account = {**saved["account"], "home": "/another/home", "shell": "/another/shell"}
+    Installer(lambda command: commands.append(list(command)) or (0, "")).add_account(account, corrects=True)
+    assert commands == [["usermod", "-s", "/another/shell", account["name"]]]
 
 
 def test_a_failed_start_shows_the_journal():

@@ -71,6 +71,8 @@ class Host:
             Certificate("ca.pem", self.path("etc/ca.pem"), overrides.get("ca", "authority\n"), 0o644),
             Certificate("server.key", self.path("etc/tls/server.key"), overrides.get("key", KEY), 0o640),
         ]
+        if chain := overrides.get("chain"):
+            certificates.append(Certificate("server.pem", self.path("etc/tls/server.pem"), chain, 0o640))
         desired = DesiredState(
             program=self.path("vault"),
             user=self.user,
@@ -80,6 +82,7 @@ class Host:
             config=TextFile(self.path("etc/vault.hcl"), overrides.get("config", "ui = false\n")),
             validation_config=f'path = "{STAGE}/data"\n',
             unit=TextFile(self.path("vault.service"), "[Unit]\n"),
+            backup_directory=overrides.get("backups", ""),
         )
         return ServerFiles(desired, self.run, (os.geteuid(), os.getegid()), check=check)
 
@@ -175,6 +178,36 @@ def test_error_has_the_output_of_vault_if_no_check_failed(host: Host) -> None:
         VaultConfigError, match=r"vault.hcl: vault: cannot execute binary file\. The current configuration"
     ):
         host.apply()
+
+
+def test_keeps_a_private_copy_of_each_replaced_file(host, tmp_path):
+    backups = tmp_path / "backups"
+    host.apply(backups=str(backups))
+    host.apply(backups=str(backups), config="ui = true\n", check=True)
+    assert not backups.exists()
+    host.apply(backups=str(backups), config="ui = true\n", key="another key\n")
+    (directory,) = backups.iterdir()
+    assert {file.read_text() for file in directory.iterdir()} == {"ui = false\n", KEY}
+    assert {stat.S_IMODE(path.stat().st_mode) for path in (directory, *directory.iterdir())} == {0o700, 0o600}
+
+
+def test_checks_the_leaf_of_a_chain_and_installs_the_whole_chain(host):
+    leaf, issuer = (f"-----BEGIN CERTIFICATE-----\n{name}\n-----END CERTIFICATE-----\n" for name in ("leaf", "issuer"))
+    host.apply(chain=leaf + issuer, ca=leaf + issuer)
+    assert (host.staged["server.pem"][0], host.staged["ca.pem"][0]) == (leaf, leaf + issuer)
+    assert (host.root / "etc/tls/server.pem").read_text() == leaf + issuer
+
+
+def test_accepts_a_chain_on_the_host_without_its_root_but_no_other_failure(host):
+    failure = (
+        "[ failure ] Check Listener TLS: 127.0.0.1:0: Failed to verify intermediate certificate: x509: certificate "
+        "signed by unknown authority.\n"
+    )
+    host.diagnosed = (1, failure + "[ failure ] Create Listeners: private key does not match public key\n", "")
+    with pytest.raises(VaultConfigError, match="does not match"):
+        host.apply()
+    host.diagnosed = (1, failure, "")
+    assert host.apply().changed
 
 
 def test_accepts_warnings(host: Host) -> None:

@@ -16,7 +16,7 @@ from ...formats import hcl
 from ...node import server_texts
 from ...node.listeners import choose_api_listener, is_loopback, list_tcp_listeners
 from ...node.saved_server import PLACEHOLDER, Kind, SavedServer, select
-from ...vault.configuration import Configuration, is_true
+from ...vault.configuration import Configuration
 from ...vault.products import OPENBAO, variable_names
 from .rewrite_config import WILDCARDS, Identity, is_omitted, rewrite_config
 
@@ -83,8 +83,8 @@ def listens_everywhere(saved: Mapping[str, SavedServer]) -> bool:
 
 def has_seal(saved: Mapping[str, SavedServer]) -> bool:
     """Return whether the servers unseal themselves."""
-    seals = [seal for server in saved.values() for seal in _read_config(server).list_seals({})]
-    has_stanza = any(seal.type != "shamir" and not is_true(seal.options.get("disabled")) for seal in seals)
+    seals = [seal for server in saved.values() for seal in _read_config(server).list_active_seals({})]
+    has_stanza = any(seal.type != "shamir" for seal in seals)
     variables = {name for server in saved.values() for name in server["seal_variables"]}
     return has_stanza or not variables.isdisjoint(variable_names("SEAL_TYPE"))
 
