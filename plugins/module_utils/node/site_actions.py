@@ -14,13 +14,13 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ..base import service_paths
-from ..base.errors import CustodesError, FileError, RecoveryError, VaultConfigError
-from ..base.files import explain, read_secret
+from ..base.errors import FileError, RecoveryError, VaultConfigError
+from ..base.files import explain
 from ..base.owned_files import Content
 from ..base.paths import make_directory
 from ..net.addresses import resolve_name
 from ..net.ports import probe_ports
-from ..vault.products import read_variable
+from ..vault.configuration import Configuration
 from ..vault.sites import SiteRecord, read_site, write_site
 from . import export, firewall
 from .firewall import Run, require
@@ -30,6 +30,7 @@ from .peers_json import write_peers
 from .raft_data import DATABASE, back_up_data, is_in_use, read_peers, wait_until_closed
 from .seal_check import check_seal
 from .server_config import read_configuration
+from .server_identity import read_generated_id, read_identity
 from .server_process import ServerProcess, find_data_directory, find_server, find_unit, list_ports, read_main_pid
 
 ACTIONS = (
@@ -132,16 +133,14 @@ class SiteNode:
         return read_peers(self.data_path / DATABASE)[1] if (self.data_path / DATABASE).exists() else []
 
     def _read_node_id(self, server: ServerProcess | None) -> str:
-        node_id = server and read_variable(server.environment, "RAFT_NODE_ID")
-        if server and not node_id:
-            try:
-                node_id = read_configuration(server).raft_options.get("node_id")
-            except VaultConfigError as error:
-                self.warn(f"{error} The setting node_id is unknown.")
-        with suppress(OSError, CustodesError):
-            # Without the setting, the server creates this file.
-            node_id = node_id or read_secret(self.data_path / "node-id")
-        return str(node_id or "")
+        if server is None:
+            return read_generated_id(str(self.data_path))
+        config = Configuration([])
+        try:
+            config = read_configuration(server)
+        except VaultConfigError as error:
+            self.warn(f"{error} The setting node_id is unknown.")
+        return read_identity(server, config).node_id or read_generated_id(str(self.data_path))
 
     def record(self) -> bool:
         """Update the record of the active site."""

@@ -26,7 +26,8 @@ from ..node.agent_needs import has_fapolicyd, read_systemd_version
 from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND
 from ..node.own_addresses import list_own_addresses
 from ..node.server_config import read_configuration
-from ..node.server_process import find_data_directory, find_server_unit
+from ..node.server_identity import read_identity
+from ..node.server_process import find_server_unit
 from ..node.server_seal import get_program, read_audit_config, read_plugin_config, read_seals
 from ..offline.sandbox import find_obstacle
 from ..snapshot.manifest import Manifest
@@ -266,7 +267,8 @@ def _inspect_server(run: RunProgram, service: str | None, port: int) -> Server:
     is_same_program = False
     with suppress(OSError):
         is_same_program = os.path.samefile(f"/proc/{process.pid}/root{program}", program)
-    data_path = find_data_directory(process) or ""
+    identity = read_identity(process, config)
+    data_path = identity.open_path
     wants_wal = is_true(config.raft_options.get("raft_wal"))
     has_wal_files = bool(data_path) and os.path.isdir(f"{data_path}/raft/wal")
     return {
@@ -275,7 +277,7 @@ def _inspect_server(run: RunProgram, service: str | None, port: int) -> Server:
         "port": port,
         "data_path": data_path,
         "api_addr": read_variable(process.environment, "API_ADDR") or config.api_addr,
-        "node_id": read_variable(process.environment, "RAFT_NODE_ID") or str(config.raft_options.get("node_id", "")),
+        "node_id": identity.node_id,
         "seals": {kind: seal.public_options for kind, seal in seals.items()},
         "seal_ca": select_certificates("".join(certificates)),
         "plugin_config": read_plugin_config(process, config),
