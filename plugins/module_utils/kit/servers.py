@@ -20,7 +20,7 @@ from ..node.saved_server import Entry, Kind, SavedServer, select
 from ..pki.own_pki import OwnPki
 
 FILE = "servers.json"
-FORMAT = 1
+FORMAT = 2
 
 _NAME = re.compile(r"\w[\w.@:$\\-]*")
 _PATTERNS = {
@@ -29,7 +29,10 @@ _PATTERNS = {
     "sha256": "[0-9a-f]{64}",
     "capabilities": "(?:[0-9a-f]{2})*",
 }
-_FIELDS = {"large": ("sha256", "size", "machine"), "parent": (), "directory": (), "secret": (), "script": ()}
+_FIELDS: dict[str, tuple[str, ...]] = {
+    "large": ("sha256", "size", "machine"),
+    **dict.fromkeys(("parent", "directory", "secret", "script", "empty"), ()),
+}
 """The further fields that an entry needs. The other kinds need their content."""
 
 
@@ -49,6 +52,11 @@ class SavedServers:
         """Return the paths of the programs and plugins that the operator must bring."""
         entries = [entry for server in self.servers.values() for entry in select(server["entries"], "large")]
         return sorted({entry["path"] for entry in entries if entry["sha256"] not in self.stored})
+
+    def list_gaps(self) -> list[str]:
+        """Return the instructions for everything that a recovery cannot install."""
+        texts = [gap["text"] for server in self.servers.values() for gap in server["gaps"]]
+        return list(dict.fromkeys(texts))
 
 
 def collect_servers(results: Mapping[str, Mapping[str, Any]]) -> SavedServers:
@@ -84,6 +92,8 @@ def read_servers(kit: Path) -> SavedServers:
         for name, schema in {"servers": dict, "unsaved": {str: str}, "stored": [str]}.items():
             check_types(content.get(name), schema, name)
         for server in content["servers"].values():
+            if content.get("format") != FORMAT:
+                _upgrade(server)
             _check_server(server)
         if content.get("own_pki") is not None:
             _check_type(content["own_pki"], OwnPki, "own_pki")
@@ -100,6 +110,13 @@ def recall_servers(kit: Path) -> SavedServers:
         raise
     except FileError:
         return SavedServers()
+
+
+def _upgrade(server: SavedServer) -> None:
+    """Add the fields that version 1 lacks."""
+    check_types(server, dict, "server")
+    server["gaps"] = []
+    server["rotated_logs"] = []
 
 
 def _check_server(server: SavedServer) -> None:

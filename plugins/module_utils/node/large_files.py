@@ -8,17 +8,24 @@ from __future__ import annotations
 import os
 from typing import IO
 
-from ..base.streams import hash_chunks, iter_chunks
+from ..base.streams import hash_chunks, iter_chunks, open_large
 from .saved_server import Entry
 
+ELF = b"\x7fELF"
 CAPABILITIES = "security.capability"
 _MACHINES = {3: "i686", 21: "ppc64le", 22: "s390x", 40: "armv7l", 62: "x86_64", 183: "aarch64", 243: "riscv64"}
+
+
+def is_compiled(path: str) -> bool:
+    """Return whether a file is a program or a library. Raises OSError."""
+    with open_large(os.path.realpath(path)) as file:
+        return file.read(len(ELF)) == ELF
 
 
 def identify(file: IO[bytes], known_sha256: str = "") -> Entry:
     """Return the checksum, the size, and the processor as ``uname -m`` names it. Raises OSError."""
     header, machine = file.read(20), ""
-    if header.startswith(b"\x7fELF"):
+    if header.startswith(ELF):
         number = int.from_bytes(header[18:], "big" if header[5:6] == b"\2" else "little")
         machine = _MACHINES.get(number, f"ELF machine {number}")
     sha256 = known_sha256 or hash_chunks(iter_chunks(file))

@@ -84,7 +84,7 @@ def is_public_variable(name: str, value: str) -> bool:
     if _SECRET_VALUE.search(value):
         return False
     has_only_flags = not _PUBLIC_FLAG.sub("", value).strip()
-    names_file = _is_path(value) and (os.path.exists(value) or value.startswith("%"))
+    names_file = all(map(_names_file, value.split(":")))
     is_known = name in PUBLIC_VARIABLES or bool(_HARMLESS_VARIABLE.fullmatch(name))
     return has_only_flags or names_file or is_known or _is_server_setting(name, value)
 
@@ -106,6 +106,11 @@ def is_public_command(line: str, known_words: Sequence[str]) -> bool:
         return False
     words = re.findall(r"[^\s;&|()<>:=]+=?", text)
     return all(word in known_words or _PUBLIC_WORD.fullmatch(word) or _is_path(word) for word in words)
+
+
+def _names_file(text: str) -> bool:
+    is_expanded_later = text.startswith(("%", "/run/credentials/"))
+    return _is_path(text) and (is_expanded_later or os.path.exists(text))
 
 
 def _is_path(text: str) -> bool:

@@ -10,9 +10,11 @@ from collections.abc import Iterable
 from typing import Literal, TypedDict
 
 Kind = Literal[
-    "parent", "directory", "link", "large", "config", "unit", "environment", "script", "certificate", "secret"
-]
-"""A ``parent`` is a directory and a ``certificate`` is a CA file. Both stay as they are on a host that has them."""
+    "parent", "directory", "link", "large", "config", "unit", "environment", "script", "certificate", "secret",
+    "empty", "file", "system_ca",
+]  # fmt: skip
+"""A ``parent`` is a directory, a ``certificate`` is a CA file, and ``empty`` is a file such as a log. These stay as
+they are on a host that has them. A ``system_ca`` goes into the system's trust store, wherever the host has that."""
 
 PLACEHOLDER = re.compile(r"@withheld:([^@\s]+)@")
 
@@ -26,6 +28,7 @@ class Entry(TypedDict, total=False):
             In an `Installation`, the content of a ``secret`` is base64.
         sha256, size, machine: those of a large file. `machine` is "" unless the file is an ELF program.
         capabilities: the extended attribute security.capability, in hexadecimal.
+        boot_copy: in a plan, the permanent copy of a file that a reboot deletes.
     """
 
     kind: Kind
@@ -38,6 +41,7 @@ class Entry(TypedDict, total=False):
     size: int
     machine: str
     capabilities: str
+    boot_copy: str
     is_for_seal: bool
 
 
@@ -56,6 +60,13 @@ class Need(TypedDict):
     name: str
     description: str
     is_file: bool
+    is_for_seal: bool
+
+
+class Gap(TypedDict):
+    """Something that the server uses, and that a recovery cannot install. `text` is an instruction to the operator."""
+
+    text: str
     is_for_seal: bool
 
 
@@ -79,6 +90,7 @@ class SavedServer(TypedDict):
         port: that of the API.
         entries: in the order of their installation. The configuration files are in the order of loading.
         seal_variables: the variables that only the seal uses.
+        rotated_logs: the logs that another program rotates.
     """
 
     product: str
@@ -94,6 +106,8 @@ class SavedServer(TypedDict):
     tls: list[ListenerTls]
     seal_variables: list[str]
     needs: list[Need]
+    gaps: list[Gap]
+    rotated_logs: list[str]
 
 
 class Footprint(TypedDict):
@@ -119,6 +133,16 @@ class Installation(TypedDict):
 def format_placeholder(name: str) -> str:
     """Return the text that replaces the value of a need."""
     return f"@withheld:{name}@"
+
+
+def make_root_entry(kind: Kind, path: str, mode: str) -> Entry:
+    """Return an entry that belongs to root."""
+    return {"kind": kind, "path": path, "owner": "root", "group": "root", "mode": mode}
+
+
+def is_within(path: str, *directories: str) -> bool:
+    """Return whether a path is one of these, or below one of them."""
+    return any(f"{path}/".startswith(f"{directory}/") for directory in directories)
 
 
 def select(entries: Iterable[Entry], kind: Kind) -> list[Entry]:

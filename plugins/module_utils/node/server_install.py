@@ -11,6 +11,7 @@ import os
 import pwd
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 
 from ..base import receipts, service_paths
 from ..base.directories import open_directory
@@ -20,8 +21,9 @@ from ..base.owned_files import Content
 from ..base.service_paths import Permissions
 from ..base.streams import hash_chunks, iter_chunks, open_large
 from ..base.text import shorten_output
+from . import system_cas
 from .large_files import CAPABILITIES
-from .saved_server import Account, Entry
+from .saved_server import Account, Entry, select
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
 
@@ -76,9 +78,12 @@ class Installer:
 
     def add_entries(self, entries: Iterable[Entry], uploads: Mapping[str, str]) -> None:
         """Install the entries in their order. `uploads` has the path of a copy of each new large file by checksum."""
+        entries = list(entries)
+        authorities = select(entries, "system_ca")
+        self.changes += system_cas.add(authorities, partial(require, self._run), check_mode=self._check_mode)
         for entry in entries:
             try:
-                if self._add(entry, uploads):
+                if entry not in authorities and self._add(entry, uploads):
                     self.changes.append(entry["path"])
             except OSError as error:
                 raise FileError(
@@ -88,7 +93,7 @@ class Installer:
     def _add(self, entry: Entry, uploads: Mapping[str, str]) -> bool:
         kind, path, user = entry["kind"], entry["path"], _find_user(entry["owner"])
         permissions = Permissions(int(entry["mode"], 8), user.pw_uid if user else -1, _find_gid(entry["group"]))
-        if kind in ("parent", "link", "certificate") and os.path.lexists(path) and self._keeps(entry):
+        if kind in ("parent", "link", "certificate", "empty") and os.path.lexists(path) and self._keeps(entry):
             return False
         if kind in ("parent", "directory"):
             return service_paths.ensure_directory(path, permissions, self._check_mode)
@@ -96,11 +101,15 @@ class Installer:
             return self._add_link(path, entry["content"])
         if kind == "large":
             return self._add_large(entry, permissions, uploads.get(entry["sha256"], path))
+        if kind == "empty":
+            entry = {**entry, "content": ""}
         return self._add_file(entry, permissions)
 
     @staticmethod
     def _keeps(entry: Entry) -> bool:
         path = entry["path"]
+        if "boot_copy" in entry:
+            return False
         if entry["kind"] == "link":
             return os.path.isdir(path) or os.path.realpath(path) == os.path.realpath(entry["content"])
         # A killed run can leave a new directory before it has its mode.
@@ -125,6 +134,8 @@ class Installer:
         else:
             raise OSError(0, "it is no longer on the host")
         new = Content(data, *permissions)
+        if "boot_copy" in entry and not self._check_mode:
+            service_paths.put(entry["boot_copy"], Content(data, 0o600))
         if new != old and not self._check_mode:
             service_paths.put(entry["path"], new)
         return new != old

@@ -28,6 +28,23 @@ ASSIGNMENT = re.compile(r"""((?:export +)?)(\w+)=('[^']*'|"[^"$`\\]*"|[\w@%+=:,.
 CLUSTER_STANZAS = ("initialize", "service_registration", "cloud", "ha_storage", "ha_backend")
 """With these, a new server would initialize itself, or appear to others as a node of the old cluster."""
 _SECTIONS = ("[Unit]", "[Service]", "[Install]")
+_PATH = re.compile(r"(?<![\w/}.~)\]])/[\w.][\w.@+/-]*")
+_SPECIFIERS = {"%t": "/run", "%S": "/var/lib", "%C": "/var/cache", "%L": "/var/log", "%E": "/etc", "%%": "%"}
+
+
+def iter_paths(text: str) -> Iterator[tuple[str, str]]:
+    """Yield each word that looks like an absolute path, with the text before it."""
+    text = re.sub(r"\b(?:file|unix)://", "", text)
+    for match in _PATH.finditer(text):
+        yield match[0], text[: match.start()]
+
+
+def expand_specifiers(text: str, service: str) -> str:
+    """Return a value of a unit with the specifiers replaced that mean the same on each host. See systemd.unit(5)."""
+    prefix, _at, instance = service.partition("@")
+    values = {**_SPECIFIERS, "%n": f"{service}.service", "%N": service, "%p": prefix, "%i": instance}
+    values["%d"] = f"/run/credentials/{service}.service"
+    return re.sub("%.", lambda match: values.get(match[0], match[0]), text)
 
 
 def is_seal_stanza(keys: Keys) -> bool:

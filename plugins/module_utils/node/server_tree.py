@@ -10,11 +10,12 @@ import os
 import pwd
 import stat
 from contextlib import suppress
+from pathlib import PurePath
 
 from ..base.directories import open_directory, read_trusted_link
 from ..base.streams import open_large
 from .large_files import CAPABILITIES, identify
-from .saved_server import Account, Entry, Kind
+from .saved_server import Account, Entry, Kind, make_root_entry
 
 
 class Tree:
@@ -41,6 +42,14 @@ class Tree:
     def add(self, kind: Kind, path: str) -> Entry:
         """Add an entry unless the path has one, and return the entry of the path."""
         return self.entries.setdefault(path, self.describe(kind, path))
+
+    def describe_missing(self, path: str) -> Entry:
+        """Return the entry of a secret file that only systemd reads, and that this host lacks. Add its parents."""
+        for parent in map(str, reversed(PurePath(path).parents)):
+            self.add_directory(parent)
+            if not os.path.isdir(parent):
+                self.entries[parent] = make_root_entry("parent", parent, "0755")
+        return make_root_entry("secret", path, "0600")
 
     def add_directory(self, path: str) -> None:
         """Add a directory without its content, if it exists."""

@@ -5,14 +5,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
 from ..base.errors import CustodesError
+from ..base.text import escape_line
 from ..kit.servers import SavedServers, collect_servers
-from ..node.saved_server import get_program_entry, select
+from ..node.listeners import is_loopback
+from ..node.saved_server import Gap, SavedServer, get_program_entry, select
 from ..pki.own_pki import find_own_pki
 from ..vault import auth
 from ..vault.connection import Connection
@@ -46,6 +48,27 @@ def complete(saved: SavedServers, login: Options, *, may_log_in: bool) -> tuple[
     with suppress(CustodesError), auth.session(connection, login) as client:
         record["versions"] = record["versions"] or [read_health(client).version]
         record["nodes"] = {peer["node_id"]: peer["address"] for peer in read_peers(client)}
+        with suppress(CustodesError):
+            add_audit_gaps(servers, client.request("GET", "sys/audit").get("data") or {})
         if servers and servers[0]["tls"]:
             saved = replace(saved, own_pki=find_own_pki(client, servers[0]["tls"][0]["old_certificate"], saved.own_pki))
     return saved, record
+
+
+def add_audit_gaps(servers: list[SavedServer], devices: Mapping[str, Any]) -> None:
+    """Add the receivers on a server's own host, which only the response of sys/audit may name."""
+    gaps = [Gap(text=escape_line(text), is_for_seal=False) for text in _iter_audit_receivers(devices)]
+    for server in servers:
+        server["gaps"] += [gap for gap in gaps if gap not in server["gaps"]]
+
+
+def _iter_audit_receivers(devices: Mapping[str, Any]) -> Iterator[str]:
+    for name, device in sorted(devices.items()):
+        options = device.get("options") or {}
+        address = str(options.get("address", ""))
+        host = address.rpartition(":")[0]
+        is_local = not host or is_loopback(host)
+        if device.get("type") == "syslog":
+            yield f"Set up the syslog service that keeps or forwards the log of the audit device {name}."
+        elif device.get("type") == "socket" and is_local:
+            yield f"Set up the program that listens at {address} for the audit device {name}."

@@ -23,7 +23,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers i
     format_servers,
     read_servers,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import blank_host, public_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
+    blank_host,
+    public_config,
+    server_surroundings,
+    system_cas,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.saved_server import (
     describe_footprint,
     get_program_entry,
@@ -43,8 +48,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configu
 CERTIFICATE = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
 FILES = {
     "release/vault": "#!/bin/sh\necho Vault v1.21.4\n",
-    "plugins/kms": "#!kms",
-    "plugins/aws": "#!aws",
+    "plugins/kms": "\x7fELF kms",
+    "plugins/aws": "\x7fELF aws",
     "plugins/official/metadata.json": "{}",
     "plugins/official/metadata.json.sig": "signature",
     "plugins/official/notes.txt": "hush",
@@ -92,7 +97,9 @@ def root(tmp_path):
 
 
 @pytest.fixture
-def saved(root):
+def saved(root, monkeypatch):
+    monkeypatch.setattr(system_cas, "ROOT", str(root))
+    monkeypatch.setattr(server_surroundings, "iter_held_files", lambda _pid: [])
     for name, text in FILES.items():
         (root / name).parent.mkdir(0o750, parents=True, exist_ok=True)
         (root / name).write_text(text.replace("ROOT", str(root)))
@@ -120,7 +127,7 @@ def test_only_the_names_of_secrets_leave_the_node(saved):
     assert "hush" not in json.dumps(saved)
     assert {Path(need["name"]).name: need["is_for_seal"] for need in saved["needs"]} == {
         **dict.fromkeys(("seal.awskms.secret_key", "AWS_SECRET_ACCESS_KEY", "aws"), True),
-        **dict.fromkeys(("OTHER", "PIN", "SetCredential", "ExecStartPost", "license"), False),
+        **dict.fromkeys(("OTHER", "PIN", "SetCredential", "ExecStartPost", "license", "notes.txt"), False),
     }
     assert saved["tls"][0]["old_certificate"] == CERTIFICATE
 
@@ -206,7 +213,7 @@ def test_the_kit_reads_only_valid_servers(saved, root):
     (root / "servers.json").write_text(text)
     assert (read_servers(root).servers, read_servers(root).unsaved) == ({"one": saved}, {"two": "container"})
     for damage in (
-        ('"format": 1', '"format": 2'),
+        ('"format": 2', '"format": 3'),
         ('"sha256": "', '"sha256": "../'),
         ('"port"', '"p"'),
         ('"mode"', '"m"'),

@@ -42,6 +42,8 @@ SERVER = {
     "data_path": "/data",
     "account": {"name": "vault"},
     "seal_variables": [],
+    "gaps": [],
+    "rotated_logs": [],
     "needs": [{"name": "key", "description": "the key", "is_file": False, "is_for_seal": True}],
     "entries": [
         {"kind": "large", "path": "/vault", "sha256": "saved", "size": 1, "machine": "x86_64"},

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from copy import deepcopy
 from itertools import cycle
 from typing import NamedTuple, TypedDict
@@ -16,11 +16,14 @@ from ...formats import hcl
 from ...node import server_texts
 from ...node.listeners import choose_api_listener, is_loopback, list_tcp_listeners
 from ...node.saved_server import PLACEHOLDER, Kind, SavedServer, select
-from ...vault.configuration import Configuration
 from ...vault.products import OPENBAO, variable_names
-from .rewrite_config import WILDCARDS, Identity, is_omitted, rewrite_config
+from .rewrite_boot import add_boot_rules
+from .rewrite_config import WILDCARDS, Identity, is_omitted, read_config, rewrite_config
+from .rewrite_todo import iter_todo
+from .rewrite_unit import UnitRewriter
 
 _JOIN_CA = "custodes-join-ca.pem"
+_UNLISTED_KINDS = ("parent", "directory", "link", "system_ca")
 _REMOVED_VARIABLES = ("CLUSTER_INTERFACE", "RAFT_RETRY_JOIN_AS_NON_VOTER", "RAFT_NON_VOTER")
 
 
@@ -42,6 +45,7 @@ class HostPlan(TypedDict):
         old_names: the names and addresses of all saved servers.
         variables: the new value of each variable that changes. "" removes it.
         notes: sentences about the settings that the new server lacks.
+        todo: instructions for everything that the operator must still set up.
     """
 
     source: str
@@ -52,6 +56,7 @@ class HostPlan(TypedDict):
     old_names: list[str]
     variables: dict[str, str]
     notes: list[str]
+    todo: list[str]
 
 
 def plan_hosts(
@@ -67,7 +72,15 @@ def plan_hosts(
     nodes = [_Node(host, source, saved[source]) for host, source in zip(hosts, sources)]
     old_names = sorted({*saved, *(name for server in saved.values() for name in server["names"])})
     shared_name = find_shared_name(saved)
-    return {node.host.name: node.plan(nodes, old_names, shared_name, is_seal_lost=is_seal_lost) for node in nodes}
+    plans = {node.host.name: node.plan(nodes, old_names, shared_name, is_seal_lost=is_seal_lost) for node in nodes}
+    for plan in plans.values():
+        plan["todo"] += iter_todo(saved, plan["source"], is_seal_lost=is_seal_lost)
+    return plans
+
+
+def list_todo(plans: Iterable[HostPlan]) -> list[str]:
+    """Return each instruction of the plans once."""
+    return list(dict.fromkeys(text for plan in plans for text in plan["todo"]))
 
 
 def list_old_urls(saved: Mapping[str, SavedServer]) -> list[str]:
@@ -78,12 +91,12 @@ def list_old_urls(saved: Mapping[str, SavedServer]) -> list[str]:
 
 def listens_everywhere(saved: Mapping[str, SavedServer]) -> bool:
     """Return whether each server accepts requests at all addresses of its host."""
-    return all(choose_api_listener(_read_config(one), one["port"]).host in WILDCARDS for one in saved.values())
+    return all(choose_api_listener(read_config(one), one["port"]).host in WILDCARDS for one in saved.values())
 
 
 def has_seal(saved: Mapping[str, SavedServer]) -> bool:
     """Return whether the servers unseal themselves."""
-    seals = [seal for server in saved.values() for seal in _read_config(server).list_active_seals({})]
+    seals = [seal for server in saved.values() for seal in read_config(server).list_active_seals({})]
     has_stanza = any(seal.type != "shamir" for seal in seals)
     variables = {name for server in saved.values() for name in server["seal_variables"]}
     return has_stanza or not variables.isdisjoint(variable_names("SEAL_TYPE"))
@@ -92,13 +105,16 @@ def has_seal(saved: Mapping[str, SavedServer]) -> bool:
 def describe_plan(plan: HostPlan) -> list[str]:
     """Return the lines that tell the operator what the host gets."""
     server = plan["server"]
-    files = [entry["path"] for entry in server["entries"] if entry["kind"] not in ("parent", "directory", "link")]
+    files = [entry["path"] for entry in server["entries"] if entry["kind"] not in _UNLISTED_KINDS]
+    authorities = dict.fromkeys(entry["path"] for entry in select(server["entries"], "system_ca"))
     program = f"{server['product']} {server['version']}".strip()
     return [
         f"Install {program} on {plan['node_id']} as on {plan['source']}, with the address {plan['api_url']}.",
         f"Unit {server['service']}, user {server['account']['name']}, data in {server['data_path']}.",
         f"Files: {', '.join(files)}.",
+        *(f"Add the saved CA of {path} to the system's trust store." for path in authorities),
         *plan["notes"],
+        *(f"Left to do: {text}" for text in plan["todo"]),
     ]
 
 
@@ -125,13 +141,9 @@ def _bracket(address: str) -> str:
     return f"[{address}]" if ":" in address else address
 
 
-def _read_config(server: SavedServer) -> Configuration:
-    return Configuration((entry["path"], entry["content"]) for entry in select(server["entries"], "config"))
-
-
 def find_shared_name(saved: Mapping[str, SavedServer]) -> str:
     """Return the one name that the old nodes expected in the certificates of all peers, or ""."""
-    items = [item for server in saved.values() for file in _read_config(server).files for item in hcl.walk(file.body)]
+    items = [item for server in saved.values() for file in read_config(server).files for item in hcl.walk(file.body)]
     names = {str(hcl.decode(item.value)) for item in items if item.keys == ("leader_tls_servername",)}
     owners = [host for host, server in saved.items() if names & {host, *server["names"]}]
     return names.pop() if len(names) == 1 and len(owners) != 1 else ""
@@ -140,7 +152,7 @@ def find_shared_name(saved: Mapping[str, SavedServer]) -> str:
 class _Node:
     def __init__(self, host: NewHost, source: str, server: SavedServer) -> None:
         self.host, self._source, self._server = host, source, deepcopy(server)
-        self._config = _read_config(server)
+        self._config = read_config(server)
         self.listener = choose_api_listener(self._config, server["port"])
         scheme = "https" if self.listener.has_tls else "http"
         self.url = f"{scheme}://{_bracket(host.address)}:{self.listener.port}"
@@ -160,6 +172,7 @@ class _Node:
             "old_names": old_names,
             "variables": self._list_variables(is_seal_lost=is_seal_lost),
             "notes": self._notes,
+            "todo": [],
         }
         # OpenBao can deadlock if the node that is initialized also tries to join.
         peers = [] if server["product"] == OPENBAO and self is nodes[0] else nodes
@@ -168,13 +181,17 @@ class _Node:
         configs = rewrite_config(self._config, identity, is_seal_lost=is_seal_lost)
         lost_files = [entry["path"] for entry in server["entries"] if is_seal_lost and entry.get("is_for_seal")]
         server["entries"] = [entry for entry in server["entries"] if entry["path"] not in lost_files]
+        unit = UnitRewriter(server, [node.host.ip for node in nodes], lost_files)
         for entry in server["entries"]:
             if entry["kind"] == "config":
                 entry["content"] = configs[entry["path"]]
             if entry["kind"] == "unit":
-                entry["content"] = server_texts.format_unit(self._rewrite_unit(entry["content"], nodes, lost_files))
+                entry["content"] = unit.rewrite(entry["content"])
             if entry["kind"] in ("unit", "environment", "script") and "content" in entry:
                 entry["content"] = rewrite_variables(entry["kind"], entry["content"], plan)
+        self._notes += unit.notes
+        plan["todo"] += unit.todo
+        plan["todo"] += add_boot_rules(server)
         server["names"] = self._list_names(shared_name)
         self._drop_unused_needs()
         self._note_omissions(is_seal_lost=is_seal_lost)
@@ -198,17 +215,6 @@ class _Node:
             join["leader_client_cert_file"] = self.listener.get("tls_cert_file")
             join["leader_client_key_file"] = self.listener.get("tls_key_file")
         return join
-
-    def _rewrite_unit(self, text: str, nodes: Sequence[_Node], lost_files: list[str]) -> Iterator[tuple[str, str]]:
-        for name, value in server_texts.iter_directives(text):
-            needs_other_unit = not all(unit.endswith(".target") for unit in value.split())
-            if name in ("Requires", "Requisite", "BindsTo") and needs_other_unit:
-                self._notes.append(f"The unit no longer requires {value}, because the recovery installs no other unit.")
-                yield "Wants", value
-            elif name == "IPAddressAllow" and value:
-                yield name, " ".join([value, *(node.host.ip for node in nodes)])
-            elif name not in ("ConditionHost", "AssertHost") and value.rpartition(":")[2] not in lost_files:
-                yield name, value
 
     def _list_names(self, shared_name: str) -> list[str]:
         listeners = list_tcp_listeners(self._config)

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from ...formats import hcl
 from ...node.listeners import Listener, is_loopback, list_tcp_listeners
+from ...node.saved_server import SavedServer, select
 from ...node.server_texts import CLUSTER_STANZAS, format_config, is_seal_stanza
 from ...vault.configuration import Configuration
 
@@ -27,6 +28,11 @@ class Identity(NamedTuple):
     cluster_addr: str
     ip: str
     joins: Sequence[Mapping[str, str]]
+
+
+def read_config(server: SavedServer) -> Configuration:
+    """Return the configuration of a saved server. Raises VaultConfigError."""
+    return Configuration((entry["path"], entry["content"]) for entry in select(server["entries"], "config"))
 
 
 def is_omitted(item: hcl.Item, *, is_seal_lost: bool) -> bool:

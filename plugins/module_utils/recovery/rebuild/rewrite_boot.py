@@ -1,0 +1,93 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Let each boot create the paths of a server again that a reboot deletes. This is pure. Source: tmpfiles.d(5)."""
+
+from __future__ import annotations
+
+import json
+import posixpath
+import re
+
+from ...node import server_credentials, server_texts
+from ...node.saved_server import Entry, SavedServer, is_within, make_root_entry, select
+
+_RULES = "/etc/tmpfiles.d"
+_CLEARED = ("/run", "/run/lock", "/dev/shm", "/tmp")  # noqa: S108 - these paths are only compared
+_OF_SYSTEMD = ("/run/systemd", "/run/credentials", "/run/user")
+_TYPES = {"parent": "d", "directory": "d", "empty": "f", "link": "L"}
+
+
+def add_boot_rules(server: SavedServer) -> list[str]:
+    """Add a file for systemd-tmpfiles to the server if it needs one. Return the instructions for the operator."""
+    runtime = _list_runtime_directories(server)
+    cleared = [entry for entry in server["entries"] if _is_cleared(entry, server)]
+    if all(_resolve(entry["path"]) in runtime for entry in cleared):
+        return []
+
+    rules, todo = [], []
+    for entry in cleared:
+        path = entry["path"]
+        if entry["kind"] == "large":
+            todo.append(f"Move the program {path} to a permanent directory, because a reboot deletes it.")
+            continue
+        if entry["kind"] not in _TYPES:
+            entry["boot_copy"] = _name_copy(path)
+            todo.append(
+                f"Set up the service that provided {path}, and then delete {entry['boot_copy']}. Until then, each "
+                "boot restores the file from that copy on the disk."
+            )
+        rules.append(_format_rule(entry))
+
+    copied = [_resolve(entry["path"]) for entry in cleared if "boot_copy" in entry]
+    if copied:
+        server["entries"].insert(0, make_root_entry("parent", server_credentials.STORE, "0700"))
+    if any(is_within(path, *runtime) for path in copied):
+        # Otherwise, systemd deletes the file when the server stops.
+        select(server["entries"], "unit")[-1]["content"] += "\n[Service]\nRuntimeDirectoryPreserve=yes\n"
+    file = make_root_entry("file", f"{_RULES}/{server['service']}-rebuilt.conf", "0644")
+    file["content"] = "".join(dict.fromkeys(rules))
+    server["entries"] += [make_root_entry("parent", _RULES, "0755"), file]
+    return todo
+
+
+def _resolve(path: str) -> str:
+    path = re.sub(r"^/var/lock/", "/run/lock/", path)
+    return re.sub(r"^/var/run/", "/run/", path)
+
+
+def _is_cleared(entry: Entry, server: SavedServer) -> bool:
+    path = _resolve(entry["path"])
+    if entry["kind"] == "system_ca" or path in _CLEARED or is_within(path, *_OF_SYSTEMD):
+        return False
+    # Not every host clears /tmp, and a host that keeps its data there does not.
+    places = [place for place in _CLEARED if not is_within(server["data_path"], place)]
+    return is_within(path, *places)
+
+
+def _list_runtime_directories(server: SavedServer) -> list[str]:
+    """Return the directories that systemd creates at each start."""
+    text = "".join(entry["content"] for entry in select(server["entries"], "unit"))
+    names: list[str] = []
+    for directive, value in server_texts.iter_directives(text):
+        if directive == "RuntimeDirectory":
+            added = server_texts.expand_specifiers(value, server["service"]).split()
+            names = [*names, *added] if added else []
+    return [posixpath.normpath(f"/run/{name.partition(':')[0]}") for name in names]
+
+
+def _name_copy(path: str) -> str:
+    # The escape keeps /run/a-b and /run/a/b apart.
+    escaped = re.sub(r"[^A-Za-z0-9./]", lambda match: f"_{ord(match[0]):x}", path)
+    return f"{server_credentials.STORE}/boot{escaped.replace('/', '-')}"
+
+
+def _format_rule(entry: Entry) -> str:
+    kind, path = entry["kind"], _resolve(entry["path"])
+    if re.search(r"""[\s"'\\]""", path):
+        path = json.dumps(path, ensure_ascii=False)
+    # A parent can belong to another service.
+    owner = "- -" if kind in ("parent", "link") else f"{entry['owner']} {entry['group']}"
+    argument = entry["content"] if kind == "link" else entry.get("boot_copy", "-")
+    rule = f"{_TYPES.get(kind, 'C')} {path} {entry['mode']} {owner} - {argument}\n"
+    return rule.replace("%", "%%")
