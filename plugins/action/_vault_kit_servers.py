@@ -43,5 +43,7 @@ class ActionModule(Action):
             message = hide(str(error), plan, [plan["kit_password"], list_login_secrets(plan["connection"])])
             Display().warning(f"The kit lacks the current servers. {message}")
             return {"changed": False}
+        for gap in saved.list_gaps():
+            Display().warning(f"The saved servers are not complete. A recovery leaves this step to you: {gap}")
         record["cluster_id"] = options["cluster_id"]
         return {"changed": written["changed"], "notes": written["notes"], "record": record}

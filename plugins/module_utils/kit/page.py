@@ -229,6 +229,8 @@ def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
     for name, need in needs.items():
         condition = ", unless the seal key is lost" if need["is_for_seal"] else ""
         yield f"The value of {need['description']}{condition}. The recovery asks for it as `{name}`."
+    for gap in saved.list_gaps():
+        yield f"A part of the servers that this kit lacks. {gap}"
     if saved.own_pki:
         paths = " or ".join(list_sign_paths(saved.own_pki))
         yield f"For the nodes' certificates, a token that may update {paths}, and is older than the snapshot."

@@ -33,11 +33,13 @@ class Rebuild(TypedDict, total=False):
         ca_file: the file in the recovery directory that verifies the nodes, or "" for the system's CAs.
         temporary_ca, chains, requests: empty unless hosts have temporary certificates.
         actions: what the operator must do about the certificates.
+        todo: what the operator must set up around the new servers.
         is_installing: Helm has begun to install the release of the pods, and has not finished.
     """
 
     is_installing: bool
     has_seal: bool
+    todo: list[str]
     ca_file: str
     temporary_ca: str
     chains: dict[str, str]

@@ -17,11 +17,18 @@ from ..restore.host_steps import START_SECONDS
 from ..restore.snapshot_choice import make_downloads
 from . import certificate_steps
 from .progress import RebuildRun
+from .rewrite import list_todo
+
+_SEAL_ADVICE = (
+    " The new hosts must reach the seal, trust its CA, and have its credentials. Only if the seal key no longer "
+    "exists, add -e vault_recovery_seal_lost=true."
+)
 
 
 def intend_install(context: Context) -> None:
     """Make the next run survey the hosts, even if their servers respond."""
-    context.save({"rebuild": {"has_seal": not context.run.is_shamir}})
+    todo = list_todo(context.journal.get(RebuildRun).plans.values())
+    context.save({"rebuild": {"has_seal": not context.run.is_shamir, "todo": todo}})
 
 
 def request_install(context: Context) -> list[Operation]:
@@ -70,7 +77,7 @@ def request_start(context: Context) -> list[Operation]:
 def note_start(context: Context) -> None:
     """Wait until the controller reaches each node."""
     if problems := list_problems(context.answers):
-        advice = "" if context.run.is_shamir else " If the seal key is lost, add -e vault_recovery_seal_lost=true."
+        advice = "" if context.run.is_shamir else _SEAL_ADVICE
         raise RecoveryError(f"{problems}{advice}")
     try:
         wait_for(context.pollers(context.nodes), "reachable", START_SECONDS)

@@ -162,6 +162,7 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
             "shares unseal the snapshot in it."
         )
     node_problems += journal.get("rebuild", {}).get("actions", ())
+    node_problems += journal.get("rebuild", {}).get("todo", ())
     if journal.get("has_incomplete_takeover"):
         node_problems.append("Finish the takeover, as the line about the backups describes.")
     node_problems += (journal.get("failover") or {}).get("actions", ())
