@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import hashlib
+import io
 import itertools
 import json
 import os
@@ -19,6 +20,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import Store
@@ -520,3 +522,34 @@ def test_only_credentials_are_read_from_the_environment(moto: Moto, bucket: str,
     subprocess.run([sys.executable, "-c", code, json.dumps(options), NAME], env=environment, check=True, timeout=60)
 
     assert moto.s3().get_object(Bucket=bucket, Key=NAME)["Body"].read() == b"data"
+
+
+PROGRAM_SHA256 = hashlib.sha256(b"program").hexdigest()
+PROGRAM_KEY = f"{PREFIX.strip('/')}/server-files/{PROGRAM_SHA256}-1.snap"
+
+
+def test_an_archived_program_is_reported_and_replaced(moto: Moto, bucket: str) -> None:
+    options, warnings = make_options(moto, bucket, storage_class="GLACIER"), []
+    server_files.upload(options, io.BytesIO(b"program"), PROGRAM_SHA256, pytest.fail)
+    # This simulates a lifecycle rule.
+    moto.s3().put_object(Bucket=bucket, Key=PROGRAM_KEY, Body=b"program", StorageClass="GLACIER")
+    server_files.keep(
+        open_store(server_files.locate_plain(options)), [PROGRAM_SHA256], 0, datetime.now(timezone.utc), warnings.append
+    )
+    assert len(warnings) == 1
+    assert server_files.upload(options, io.BytesIO(b"program"), PROGRAM_SHA256, warnings.append)
+    server_files.download([options], PROGRAM_SHA256, 7, None)
+
+
+def test_the_lock_of_a_program_grows_and_never_shrinks(lab: Lab) -> None:
+    server = lab.seaweedfs
+    bucket = server.create_bucket(f"stores-{next(_numbers)}", locked=True)
+    options = make_options(
+        server, bucket, object_lock_mode="COMPLIANCE", object_lock_days=14, server_side_encryption="none"
+    )
+    later = datetime.now(timezone.utc) + timedelta(days=10)
+    server_files.upload(options, io.BytesIO(b"program"), PROGRAM_SHA256, pytest.fail)
+    server_files.keep(open_store(server_files.locate_plain(options)), [PROGRAM_SHA256], 14, later, pytest.fail)
+    assert not server_files.upload(options, io.BytesIO(b"program"), PROGRAM_SHA256, pytest.fail)
+    lock = server.s3().get_object_retention(Bucket=bucket, Key=PROGRAM_KEY)["Retention"]
+    assert lock["RetainUntilDate"] > later + timedelta(days=14)

@@ -20,7 +20,14 @@ from .snapshot import CONFIG, FAILED, OK
 if TYPE_CHECKING:
     import argparse
 
-_REQUEST = {"cluster_id": str, "versions": [str], "nodes": {str: str}, "obstacle": str, "has_program": bool}
+_REQUEST = {
+    "cluster_id": str,
+    "versions": [str],
+    "nodes": {str: str},
+    "obstacle": str,
+    "has_program": bool,
+    "files": [str],
+}
 _MAX_METRICS_BYTES = 16 * 2**20
 
 

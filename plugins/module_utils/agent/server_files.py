@@ -55,7 +55,7 @@ class ServerFiles:
 def _upload(
     config: Mapping[str, Any], files: Mapping[str, IO[bytes]], paths: Mapping[str, str], options: argparse.Namespace
 ) -> dict[str, object]:
-    from ..backup.server_files import upload  # noqa: PLC0415 - detection must start quickly
+    from ..backup.server_files import iter_exposures, upload  # noqa: PLC0415 - detection must start quickly
     from ..base.redaction import Redactor  # noqa: PLC0415
     from ..stores.options import parse_stores  # noqa: PLC0415
 
@@ -70,4 +70,8 @@ def _upload(
                 stored.add(sha256)
             except (CustodesError, OSError) as error:
                 notes.append(f"Cannot save {paths[sha256]}: {error}")
+        try:
+            notes += iter_exposures(store, files)
+        except CustodesError as error:
+            notes.append(f"Cannot check the earlier uploads for secrets: {error}")
     return {"changed": changed, "stored": sorted(stored), "notes": list(map(Redactor(config).text, notes))}

@@ -32,7 +32,7 @@ from ..base.run_lock import locked
 from ..base.untrusted import MAX_ITEMS, sanitize
 from ..catalog.clusters import advise
 from ..catalog.copies import MAX_CLOCK_SKEW, MAX_COMPARED
-from ..catalog.kit_record import check_kit
+from ..catalog.kit_record import check_kit, read_kit_record
 from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.counts import describe_key_loss
@@ -43,7 +43,7 @@ from ..vault.connection import Connection
 from ..vault.login_refusals import explaining_denials
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
-from . import metrics, pki_metrics, take
+from . import metrics, pki_metrics, server_files, take
 from .dependencies import read_dependencies
 from .download import Source
 from .escrow_check import check_escrow
@@ -309,6 +309,7 @@ class _Run:
                     forget = partial(self._forget, upload.label)
                     upload.maintain(partial(upload.prune, requested_at, self.line, own_names, forget, newest))
                 upload.maintain(partial(upload.report_generations, self.line, newest))
+                upload.maintain(partial(self._keep_server_files, upload))
         self._check_escrow(snapshot.manifest, previous)
         self._check_kit(snapshot.manifest)
 
@@ -388,6 +389,22 @@ class _Run:
         stores = [upload.destination.store for upload in self.uploads if not upload.problem]
         self.report.kit_outdated, warnings = check_kit(stores, newest)
         self.report.warnings += warnings
+
+    def _keep_server_files(self, upload: Upload) -> None:
+        """The programs are stored only once, so their lock would end before that of the snapshots."""
+        destination, warn = upload.destination, upload.warnings.append
+        if destination.server_files is None or not self.state.is_first_of_day(upload.label):
+            return
+        record = None
+        # `_check_kit` reports an unreadable record.
+        with suppress(FileError):
+            record = read_kit_record(destination.store)
+        if record is None:
+            return
+        try:
+            server_files.keep(destination.server_files, record.files, destination.lock_days, self.started, warn)
+        except CustodesError as error:
+            warn(f"Cannot check the saved programs: {error}")
 
     def _remember(self) -> None:
         """Add the verified copies of a healthy snapshot to this host's state."""

@@ -11,14 +11,15 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import nullcontext, suppress
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import IO, Any
 
+from ..base.durations import WHOLE_DAYS
 from ..base.errors import CustodesError, ManifestError, StoreError
-from ..base.files import new_file
+from ..base.files import MAX_SECRET_BYTES, new_file
 from ..base.streams import hash_chunks, iter_chunks, open_large
 from ..catalog.escrows import locate_folder
 from ..snapshot.manifest import FORMAT
@@ -28,6 +29,13 @@ from ..stores.base import Store, StoredSnapshot, limit_size
 from ..stores.encrypted import EncryptedStore
 
 Options = Mapping[str, Any]
+
+_ARCHIVED = "is in an archive storage class"
+
+
+def locate_plain(options: Options) -> Options:
+    """Return the folder of a store, without age. A node has no private key, so it checks the encrypted bytes."""
+    return {**locate_folder(options, SERVER_FILES_FOLDER), "age_recipients": None, "age_identity": None}
 
 
 def upload(
@@ -43,15 +51,17 @@ def upload(
 
     An existing copy is compared by its size, and with `reads_back` by its content.
     """
-    folder = locate_folder(options, SERVER_FILES_FOLDER)
-    # A node has no private key, so it checks the encrypted bytes.
-    plain = open_store({**folder, "age_recipients": None, "age_identity": None})
+    # A recovery must be able to read the program immediately, whatever the class of the snapshots.
+    folder = {**locate_folder(options, SERVER_FILES_FOLDER), "storage_class": None}
+    plain = open_store(locate_plain(options))
     recipients = hashlib.sha256(str(sorted(options.get("age_recipients") or ())).encode()).hexdigest()
     copies = _list_copies(plain, sha256)
     number = max(copies, default=0)
     if copies:
         flaw = _find_flaw(plain, copies[number], recipients, reads_back=reads_back)
         if not flaw:
+            if not check_mode:
+                _extend_lock(plain, copies[number], get_lock_days(options), datetime.now(timezone.utc), warn)
             return False
         warn(f"{plain.label}/{copies[number].name} {flaw}, so a new copy replaces it.")
     if check_mode:
@@ -69,8 +79,80 @@ def upload(
     for warning in store.check_protection(name):
         warn(warning)
     manifest = {"format": FORMAT, "name": name, "size": file.tell(), "sha256": sha256, "recipients": recipients}
-    store.write_manifest(name, manifest)
+    store.write_manifest(name, {**manifest, "is_public": True})
     return True
+
+
+def get_lock_days(options: Options) -> float:
+    """Return the days of a store's object lock, or 0."""
+    if not options.get("object_lock_mode"):
+        return 0
+    days = options["object_lock_days"]
+    return float(WHOLE_DAYS(days) if isinstance(days, str) else days)
+
+
+def keep(
+    folder: Store, checksums: Collection[str], lock_days: float, now: datetime, warn: Callable[[str], None]
+) -> None:
+    """Extend the lock of these files, and warn about one that a recovery could not read. Raises CustodesError."""
+    for sha256 in checksums:
+        copies = _list_copies(folder, sha256)
+        if not copies:
+            warn(f"{folder.label} lacks the server's file with the SHA-256 {sha256}. Run protect_vault.")
+            continue
+        copy = copies[max(copies)]
+        _extend_lock(folder, copy, lock_days, now, warn)
+        if _read_start(folder, copy) is None:
+            warn(f"{folder.label}/{copy.name} {_ARCHIVED}. Check the lifecycle rules, and run protect_vault.")
+
+
+def _extend_lock(folder: Store, copy: StoredSnapshot, days: float, now: datetime, warn: Callable[[str], None]) -> None:
+    try:
+        # The extra day covers the snapshots until the next extension.
+        folder.extend_lock(copy.name, now + timedelta(days=days + 1))
+    except StoreError as error:
+        warn(f"{error} When its lock ends, the backup's key can delete this file of the server.")
+
+
+def iter_exposures(options: Options, current: Collection[str]) -> Iterator[str]:
+    """Yield a warning for each script or key that an earlier version may have uploaded. Raises CustodesError.
+
+    The operator deletes such a copy, because an older kit needs it, and the agent cannot delete a locked version.
+    """
+    folder = open_store(locate_plain(options))
+    for copy in folder.list_snapshots():
+        if copy.name.partition("-")[0] in current or _read_manifest(folder, copy).get("is_public"):
+            continue
+        start = _read_start(folder, copy)
+        if start is None or start.startswith(b"age-encryption.org/"):
+            # Only the size is known, and a compiled plugin has many megabytes.
+            is_program = copy.size > MAX_SECRET_BYTES
+        else:
+            is_program = start.startswith(b"\x7fELF")
+        if not is_program:
+            yield (
+                f"An earlier run has uploaded {folder.label}/{copy.name}, which may be a script or a key from the "
+                "plugin directory. Its name begins with the file's SHA-256. Change any secret in that file, replace "
+                "the copies of the kit, and delete the object with all its versions."
+            )
+
+
+def _read_start(store: Store, copy: StoredSnapshot) -> bytes | None:
+    """Return the first bytes of a copy, or None if it is archived."""
+    try:
+        with store.reader(copy.name) as chunks:
+            return next(chunks, b"")
+    except StoreError as error:
+        # The code is that of S3, and the status is Azure's. Google serves all its classes immediately.
+        if getattr(error, "code", "") == "InvalidObjectState" or getattr(error, "status", 0) == 409:
+            return None
+        raise
+
+
+def _read_manifest(store: Store, copy: StoredSnapshot) -> Options:
+    with suppress(ManifestError):
+        return store.read_manifest(copy.name) or {}
+    return {}
 
 
 def download(stores: Sequence[Options], sha256: str, size: int, directory: Path | None) -> Path | None:
@@ -117,14 +199,14 @@ def _iter_versions(store: Store, sha256: str) -> Iterator[Store]:
 
 
 def _list_copies(store: Store, sha256: str) -> dict[int, StoredSnapshot]:
-    pattern = re.compile(rf"{sha256}-([0-9]+){SUFFIX}")
+    pattern = re.compile(rf"{re.escape(sha256)}-([0-9]+){SUFFIX}")
     return {int(match[1]): copy for copy in store.list_snapshots() if (match := pattern.fullmatch(copy.name))}
 
 
 def _find_flaw(store: Store, copy: StoredSnapshot, recipients: str, *, reads_back: bool) -> str:
-    manifest: Options = {}
-    with suppress(ManifestError):
-        manifest = store.read_manifest(copy.name) or {}
+    if _read_start(store, copy) is None:
+        return _ARCHIVED
+    manifest = _read_manifest(store, copy)
     if not manifest:
         return "has no valid manifest"
     if manifest.get("recipients") != recipients:

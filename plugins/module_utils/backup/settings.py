@@ -22,6 +22,7 @@ from ..vault.connection import Connection
 from ..vault.environment import SOURCES, read_option
 from .retention import Retention
 from .schedule import read_rpo
+from .server_files import get_lock_days, locate_plain
 
 LOG_KEEP_DAYS = 2
 
@@ -60,6 +61,8 @@ class Destination:
         interval: seconds between two copies. With 0, the store gets a copy in every run.
         escrow_store: the store's folder for escrow snapshots.
         log_days: days for which the store keeps an archived log, or 0.
+        server_files: the store's folder for the programs of the servers.
+        lock_days: days of the object lock, or 0.
     """
 
     store: Store
@@ -68,6 +71,8 @@ class Destination:
     interval: float = 0
     escrow_store: Store | None = None
     log_days: float = 0
+    server_files: Store | None = None
+    lock_days: float = 0
 
 
 @dataclass(frozen=True)
@@ -184,6 +189,8 @@ def _parse_destinations(value: object, log_days: float) -> list[Destination]:
                 interval=hours * 3600,
                 escrow_store=open_store(locate_escrow(options)),
                 log_days=log_days if options.get("log_key") else 0,
+                server_files=open_store(locate_plain(options)),
+                lock_days=get_lock_days(options),
             )
         )
     intervals = [destination.interval for destination in destinations]

@@ -59,6 +59,12 @@ class State:
         # A timer does not start at exactly the same second every time.
         return last is None or not 0 <= (now - last).total_seconds() < interval - min(3600, interval / 10)
 
+    def is_first_of_day(self, label: str) -> bool:
+        """Return whether this host's last copy in a destination is its first one of that day."""
+        times = map(time_in_name, self.own_snapshots.get(label, ())[-2:])
+        days = [time.date() for time in times if time]
+        return len(days) < 2 or days[0] != days[1]
+
     def read_back_is_due(self, every: int) -> bool:
         """Return whether this run downloads all copies for verification. Always False if `every` is 0."""
         return every > 0 and self.runs_since_read_back + 1 >= every

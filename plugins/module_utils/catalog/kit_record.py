@@ -28,7 +28,15 @@ OUTDATED = "The recovery kit is outdated"
 ADVICE = "Run protect_vault, and replace the copies of the kit."
 _SECONDS = 60.0
 """The time that one store may add to a backup."""
-_FIELDS = {"cluster_id": str, "versions": [str], "nodes": [str], "obstacle": str, "has_program": int, "written_at": int}
+_FIELDS = {
+    "cluster_id": str,
+    "versions": [str],
+    "nodes": [str],
+    "obstacle": str,
+    "has_program": int,
+    "written_at": int,
+    "files": [str],
+}
 
 
 class KitRecord(NamedTuple):
@@ -40,6 +48,7 @@ class KitRecord(NamedTuple):
         obstacle: the reason why the kit cannot rebuild the machines, or "".
         has_program: whether the servers' program was saved in the store.
         written_at: Unix time of the last change in a store.
+        files: the checksums of the programs and plugins that the kit expects in the store.
     """
 
     cluster_id: str
@@ -48,15 +57,21 @@ class KitRecord(NamedTuple):
     obstacle: str
     has_program: bool
     written_at: int
+    files: Sequence[str] = ()
 
 
 def describe_kit(
-    cluster_id: str, versions: Iterable[str], nodes: Mapping[str, str], obstacle: str, has_program: bool
+    cluster_id: str,
+    versions: Iterable[str],
+    nodes: Mapping[str, str],
+    obstacle: str,
+    has_program: bool,
+    files: Iterable[str] = (),
 ) -> KitRecord:
     """Return the record of a kit. `nodes` has the Raft address of each member, such as ``a:8201``, by its Raft ID."""
     marks = sorted(_mark(describe_node(*node)) for node in nodes.items())
     known_versions = sorted(set(filter(parse_version, versions)))
-    record = KitRecord(cluster_id, known_versions, marks, obstacle, has_program, 0)
+    record = KitRecord(cluster_id, known_versions, marks, obstacle, has_program, 0, sorted(files))
     # A long or unprintable text must equal its stored form, or each run would write it again.
     return _parse(record._asdict())
 

@@ -40,6 +40,7 @@ def complete(saved: SavedServers, login: Options, *, may_log_in: bool) -> tuple[
         "nodes": {},
         "obstacle": "" if servers else " ".join(dict.fromkeys(saved.unsaved.values())),
         "has_program": all(get_program_entry(server)["sha256"] in saved.stored for server in servers),
+        "files": saved.stored,
     }
     connection = Connection.from_options(login)
     if may_log_in:

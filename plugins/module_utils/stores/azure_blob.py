@@ -11,6 +11,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from datetime import datetime
 from functools import cached_property
 from typing import Any, Optional
 from urllib.parse import urlsplit
@@ -181,6 +182,12 @@ class AzureStore(SdkStore):
         blob = self._container.get_blob_client(key).get_blob_properties()
         policy = blob.immutability_policy
         return Properties(int(blob.size), blob.encryption_scope, policy.policy_mode, policy.expiry_time)
+
+    def set_retention(self, key: str, mode: str, until: datetime) -> None:
+        from azure.storage.blob import ImmutabilityPolicy  # noqa: PLC0415
+
+        policy = ImmutabilityPolicy(policy_mode=mode, expiry_time=until)
+        self._container.get_blob_client(key).set_immutability_policy(policy)
 
     def remove(self, key: str) -> None:
         self._container.delete_blob(key, delete_snapshots="include")

@@ -135,6 +135,9 @@ class Store(Protocol):
         Raise StoreError if a protection is missing and the options require it.
         """
 
+    def extend_lock(self, name: str, until: datetime) -> None:
+        """Keep a snapshot locked at least until this time, if the options have an object lock."""
+
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         """Write ``<name>.json``."""
 

@@ -29,7 +29,7 @@ FIELD: Final = "age"
 PUBLIC_FIELDS = (
     *("format", "name", "taken_at", "index", "term", "size", "sha256"),
     *("cluster_id", "seal_type", "key_counts", "flagged", "recipients", "site", "site_generation", "rpo_seconds"),
-    *("escrow_of", "former_names", "copies", "since", "restored_at", "follows"),
+    *("escrow_of", "former_names", "copies", "since", "restored_at", "follows", "is_public"),
 )
 """The fields that the backup's retention and its comparison of snapshots need."""
 _PUBLIC_MARKS = ("key_generation", "root_key_mark", "recovery_key_mark")

@@ -165,6 +165,9 @@ class FilesystemStore:
         """Return None, because a file system reports no checksum. The caller reads the file back."""
         return None
 
+    def extend_lock(self, name: str, until: datetime) -> None:
+        """Do nothing, because a directory has no object lock."""
+
     def check_protection(self, name: str) -> list[str]:  # noqa: ARG002 - Store interface
         """Return no warnings, because a directory has no options for encryption or object lock."""
         return []

@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from datetime import datetime
 from functools import cached_property, partial
 from typing import Any, Optional
 from urllib.parse import quote
@@ -210,6 +211,12 @@ class GcsStore(SdkStore):
     def describe(self, key: str) -> Properties:
         blob = self._load(key)
         return Properties(int(blob.size), blob.kms_key_name, blob.retention.mode, blob.retention.retain_until_time)
+
+    def set_retention(self, key: str, mode: str, until: datetime) -> None:
+        blob = self._bucket.blob(key)
+        blob.retention.mode = mode
+        blob.retention.retain_until_time = until
+        blob.patch(**self._get_limits())
 
     def checksum_matches(self, name: str, sha256: str) -> Optional[bool]:  # noqa: ARG002 - Store interface
         """See `Store`. Return None for a snapshot that another process has written."""

@@ -196,6 +196,21 @@ class S3Store(VersionedStore):
             )
         return warnings
 
+    def extend_lock(self, name: str, until: datetime) -> None:
+        if not (mode := self.options.get("object_lock_mode")):
+            return
+        lock = self._read_lock(name, {})
+        end = lock["RetainUntilDate"].timestamp() if lock.get("RetainUntilDate") else 0
+        if end >= until.timestamp():
+            return
+        # The backup's key may not change the mode of a lock that still holds.
+        if end > self._now().timestamp():
+            mode = lock.get("Mode", mode)
+        retention = {"Mode": mode, "RetainUntilDate": until}
+        self._bucket.send(
+            "put_object_retention", f"extend the lock of {name}", Key=self._key(name), Retention=retention
+        )
+
     def _compare_protection(self, name: str) -> list[str]:
         requested = self._requested.get(name, {})
         subject, options = f"{self.label}/{name}", self.options

@@ -62,6 +62,10 @@ class SdkStore(VersionedStore):
         """Return the properties of an object."""
 
     @abstractmethod
+    def set_retention(self, key: str, mode: str, until: datetime) -> None:
+        """Set the retention of an existing object."""
+
+    @abstractmethod
     def is_protected(self) -> bool:
         """Return whether the bucket or the container has a protection that the credentials cannot remove."""
 
@@ -179,6 +183,17 @@ class SdkStore(VersionedStore):
                 f"{message} The copy is not used. Enable that feature, or set on_missing_protection: warn."
             )
         return [message] if missing else []
+
+    def extend_lock(self, name: str, until: datetime) -> None:
+        if not (retention := self.get_retention()):
+            return
+        with self.explain(f"extend the lock of {name}"):
+            found = self.describe(self._key(name))
+            if found.locked_until and found.locked_until >= until:
+                return
+            # The backup's key may not change the mode of an existing retention.
+            mode = str(found.lock_mode).capitalize() if found.locked_until else retention[0]
+            self.set_retention(self._key(name), mode, until)
 
     def clean(self, older_than: timedelta) -> list[str]:  # noqa: ARG002 - Store interface
         """Return nothing, because both services discard an unfinished upload after a week."""

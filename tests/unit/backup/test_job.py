@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import server_files, settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import list_store, sort_newest_first
@@ -674,3 +674,14 @@ def test_reports_an_outdated_kit(world, version, metric, min_interval):
     world.now += timedelta(hours=1)
     assert world.run(min_interval=min_interval).ok
     assert world.metric("kit_outdated") == metric
+
+
+def test_keeps_the_kits_programs_once_a_day(world, monkeypatch):
+    kept = []
+    monkeypatch.setattr(server_files, "keep", lambda _folder, files, *_others: kept.extend(files))
+    first = world.run().snapshot
+    write_kit_record(world.store("b"), describe_kit(first["cluster_id"], [], {}, "", True, ["sha256"]), 1)
+    for pause in (timedelta(days=1), timedelta(minutes=1)):
+        world.now += pause
+        assert world.run().ok
+        assert kept == ["sha256"]

@@ -45,3 +45,23 @@ def test_a_file_is_stored_once_and_a_damaged_copy_is_replaced(tmp_path, is_encry
     assert upload()
     assert len(warnings) == 2
     assert server_files.download([reader], SHA256, len(DATA), tmp_path).read_bytes() == DATA
+
+
+@pytest.mark.parametrize("is_encrypted", [False, True])
+def test_a_script_that_an_earlier_version_has_uploaded_is_named(tmp_path, is_encrypted):
+    store = {"type": "filesystem", "path": str(tmp_path)}
+    if is_encrypted:
+        store["age_recipients"] = [str(pyrage.x25519.Identity.generate().to_public())]
+
+    def upload(data):
+        sha256 = hashlib.sha256(data).hexdigest()
+        server_files.upload(store, io.BytesIO(data), sha256, pytest.fail)
+        return sha256
+
+    script, current, _program = map(upload, (b"#!/bin/sh hush", b"in use", b"\x7fELF" * 2**19))
+    for manifest in tmp_path.glob("*/*.json"):
+        manifest.write_text(manifest.read_text().replace("is_public", "unknown"))
+    upload(b"the metadata of another host's plugin")
+    (warning,) = server_files.iter_exposures(store, [current])
+    assert f"{script}-1.snap" in warning
+    assert "hush" not in warning

@@ -53,7 +53,7 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(text.encode("latin-1"))
 
-    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = do  # noqa: N815
+    do_GET = do_HEAD = do_PUT = do_POST = do_PATCH = do_DELETE = do  # noqa: N815
 
     def log_message(self, *_arguments):
         pass

@@ -192,3 +192,15 @@ def test_gcs_warns_if_deleted_segments_stay(service, is_versioned, condition, wa
     script(service, (200, {}, '{"items": [{"name": "eu/log/notes/a", "size": 1}]}'), (200, {}, json.dumps(settings)))
     store = service.open("gcs", prefix="eu", object_lock_mode="COMPLIANCE", object_lock_days=1)
     assert ["Add a lifecycle rule" in warning for warning in store.warnings()] == [True] * warns
+
+
+@pytest.mark.parametrize("kind", ["gcs", "azure"])
+def test_a_lock_is_extended_but_not_shortened(service, kind):
+    sent = []
+    service.answer = lambda request, body: sent.append(f"{request.headers}{body}") or (200, {}, "{}")
+    store = service.open(kind, object_lock_mode="COMPLIANCE", object_lock_days=14)
+    store.describe = lambda _key: Properties(4, None, "locked", datetime(2090, 1, 1, tzinfo=timezone.utc))
+    for year in (2089, 2091):
+        store.extend_lock(NAME, datetime(year, 1, 1, tzinfo=timezone.utc))
+    (request,) = [text for text in sent if "Locked" in text]
+    assert "2091" in request
