@@ -45,7 +45,7 @@ options:
     description: Kinds of risks that do not stop the recovery.
     type: list
     elements: str
-    choices: [audit, seal_key, key_shares, leases, clock, addresses]
+    choices: [audit, seal_key, key_shares, leases, clock, addresses, plugins]
     default: []
   restored:
     description: Whether the snapshot is already restored. If V(true), its leases are not reported as a risk.

@@ -189,6 +189,15 @@ def _unix_socket_accepts(path: str) -> bool:
     return False
 
 
+def is_official(plugin: Mapping[str, str]) -> bool:
+    """Return whether Vault has registered a plugin from an unpacked release, which it verifies at each unseal.
+
+    Source of the folder's name: vault/plugincatalog/plugin_artifact.go.
+    """
+    folder, slash, _program = plugin["command"].partition("/")
+    return bool(slash) and f"_{plugin['version'].removeprefix('v')}_linux_" in folder
+
+
 def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
     """Return why the plugin cannot start, an empty string if it can start, or None if it cannot be checked."""
     command = Path(plugin["command"])
@@ -209,8 +218,13 @@ def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
         with path.open("rb") as file:
             while chunk := file.read(2**20):
                 checksum.update(chunk)
+        for name in ("metadata.json", "metadata.json.sig") if is_official(plugin) else ():
+            if not os.access(path.with_name(name), os.R_OK):
+                return f"the server cannot read {path.with_name(name)}"
     except OSError as error:
         return f"{path}: {error.strerror}"
+    if is_official(plugin) and not plugin["sha256"]:
+        return ""
     return "" if checksum.hexdigest() == plugin["sha256"] else f"{path} has a different checksum"
 
 

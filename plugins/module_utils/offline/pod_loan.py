@@ -154,7 +154,7 @@ def open_program_directory() -> Iterator[Path]:
 
 def copy_programs(server: PodServer, directory: Path) -> dict[str, str]:
     """Copy the server and its plugins. Return the path of each copy by its relative path. Raises CustodesError."""
-    plugins = {f"{PLUGINS}/{os.path.basename(path)}": path for path in server.list_plugins()}
+    plugins = {f"{PLUGINS}/{name}": path for name, path in server.list_plugins().items()}
     sources = {PROGRAM: server.program, **plugins}
     for name, path in sources.items():
         make_directory((directory / name).parent)

@@ -39,10 +39,15 @@ for process in /proc/[0-9]*; do
   break
 done 2> /dev/null
 """
+# An official plugin has its own folder. Not every image has find, and the depth ends a loop of links.
 _LIST_FILES = """
-for file in "$1"/*; do
-  if [ -f "$file" ]; then send "$file" < /dev/null; fi
-done
+list() {
+  for file in "$1"/* "$1"/.[!.]*; do
+    if [ -f "$file" ] && [ -r "$file" ]; then send "$file" < /dev/null; fi
+    if [ -d "$file" ] && [ "$2" -gt 0 ]; then list "$file" $(($2 - 1)); fi
+  done
+}
+list "$1" 3
 """
 _READ_FILES = """
 cd "$1"; shift
@@ -80,11 +85,15 @@ class PodServer:
         """Return the readable files at these paths, and those directly in these directories. Raises KubectlError."""
         return _receive(self.statefulset, self.pod, _READ_FILES, self.directory, *paths)
 
-    def list_plugins(self) -> list[str]:
-        """Return the paths of the files in the plugin directory. Raises KubectlError."""
-        if not (directory := self.config.get_text("plugin_directory")):
-            return []
-        return list(_receive(self.statefulset, self.pod, _LIST_FILES, os.path.join(self.directory, directory)))
+    def list_plugins(self) -> dict[str, str]:
+        """Return the path of each file below the plugin directory, by its relative path. Raises KubectlError."""
+        if not (configured := self.config.get_text("plugin_directory")):
+            return {}
+        directory = os.path.normpath(os.path.join(self.directory, configured))
+        paths = _receive(self.statefulset, self.pod, _LIST_FILES, directory)
+        plugins = {os.path.relpath(path, directory): path for path in sorted(paths)}
+        # The names are from the pod, and must not lead a copy out of its directory.
+        return {name: path for name, path in plugins.items() if not name.startswith("..")}
 
     def read_checksum(self, path: str) -> str:
         """Return the SHA-256 of a file. Raises KubectlError."""

@@ -89,7 +89,7 @@ vault_recovery_stop_command: systemctl stop {{ __vault_recovery_unit }}
 vault_recovery_start_command: systemctl start {{ __vault_recovery_unit }}
 # Vault's data directory. The preflight checks its free space on nodes that are hosts of the inventory group `vault`.
 vault_recovery_data_path: /opt/{{ __vault_recovery_product }}/data
-# Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases, clock and addresses.
+# Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases, clock, addresses and plugins.
 vault_recovery_accept_risks: []
 # Audit log directories that the playbook may create if they are missing. The preflight lists the missing directories.
 vault_recovery_create_directories: []

@@ -221,7 +221,7 @@ argument_specs:
         type: str
       vault_recovery_accept_risks:
         description: >-
-          Risks that do not stop the recovery: audit, seal_key, key_shares, leases, clock or addresses.
+          Risks that do not stop the recovery: audit, seal_key, key_shares, leases, clock, addresses or plugins.
         type: list
         elements: str
         default: []

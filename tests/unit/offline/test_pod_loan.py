@@ -39,6 +39,7 @@ def server(tmp_path, monkeypatch):
         "kubectl": KUBECTL,
         "bao": PROGRAM,
         "plug/kms": "plugin",
+        "plug/kv_1.0.0_linux_amd64/metadata.json": "{}",
         "key": "the current key",
         "config/a.hcl": 'seal "static" {\n current_key = "file://key"\n previous_key = "env://OLD"\n}',
         "config/b.json": '{"plugin_directory": "plug", "storage": {"raft": {"retry_join": [{"auto_join": "x"}]}}}',
@@ -67,6 +68,7 @@ def test_a_host_gets_the_programs_and_the_seal_only_during_its_job(server, tmp_p
         key, program = Path(node.seal_options["current_key"].removeprefix("file://")), Path(node.vault_binary)
         assert (key.read_text(), node.seal_options["previous_key"]) == ("the current key", "/the+previous+key")
         assert (program.read_text(), (program.parent / "plugins/kms").read_text()) == (PROGRAM, "plugin")
+        assert (program.parent / "plugins/kv_1.0.0_linux_amd64/metadata.json").read_text() == "{}"
         assert f"{program.parent}/plugins" in node.extra_config
     assert (key.exists(), program.exists(), server.has_retry_join) == (False, False, True)
     assert {"the current key", "/the+previous+key"} <= set(loan.secrets)

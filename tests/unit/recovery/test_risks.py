@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import signal
@@ -264,3 +265,19 @@ def test_a_hardened_unit_gets_both_remedies_and_a_created_directory_is_reported(
     fail(context)
     claims = ("directories on n1", "changed no node", "Nothing was changed")
     assert [claim in context.outcome["msg"] for claim in claims] == [True, False, False]
+
+
+@pytest.mark.parametrize(("missing", "stops"), [("", []), ("kv", [True]), ("metadata.json.sig", [True])])
+def test_an_incomplete_official_plugin_stops_the_restore(tmp_path, missing, stops):
+    folder = tmp_path / "kv_1.0.0_linux_amd64"
+    folder.mkdir()
+    for name in {"kv", "metadata.json", "metadata.json.sig"} - {missing}:
+        (folder / name).touch(0o755)
+    plugin = {
+        "command": f"{folder.name}/kv",
+        "version": "v1.0.0",
+        "oci_image": "",
+        "sha256": hashlib.sha256().hexdigest(),
+    }
+    host = {"plugins": [check_plugin(plugin, ServerConfig(True, str(tmp_path)))]}
+    assert [risk.stops for risk in find_risks(recorded(plugins=[plugin]), {"n1": host}, {}, NOW)] == stops

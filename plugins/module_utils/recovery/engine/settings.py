@@ -365,5 +365,5 @@ def normalize_lists(options: Mapping[str, Any]) -> dict[str, Any]:
     return {**options, **lists}
 
 
-STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock", "addresses")
+STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock", "addresses", "plugins")
 """Kinds of risks that can stop a recovery until the operator accepts them."""

@@ -14,6 +14,7 @@ from ...base.errors import VaultUnreachableError
 from ...base.text import escape_line, shorten_output
 from ...base.times import format_time, parse_time
 from ...base.untrusted import sanitize
+from ...node.checks import is_official
 from ...node.server_config import has_key
 from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.key_check import shares_match
@@ -192,10 +193,14 @@ def _check_plugins(passport: Passport, dependencies: Mapping[str, Any], hosts: H
         # A manifest can list each mount for each plugin, and the size of a record is limited.
         shown = shorten_output(", ".join(mounts), 300)
         impact = f" Without the plugin, these mounts are unavailable: {shown}." if mounts else ""
+        if is_official(plugin):
+            requirement += ", and the other files of its release"
+            impact = " Without an official plugin, no node becomes active."
         for problem, names in _group_results(hosts, "plugins", index).items():
             message = f"The plugin {name} cannot start on {names}: {problem}. Install {requirement}.{impact}"
             unchecked = f"Not checked on {names}: the plugin {name} needs {requirement}."
-            yield Risk("plugins", message if problem else unchecked, remains=bool(problem))
+            stops = bool(problem) and is_official(plugin)
+            yield Risk("plugins", message if problem else unchecked, stops, remains=bool(problem))
 
 
 def _check_seal_key(passport: Passport, hosts: Hosts) -> Iterator[Risk]:
