@@ -43,19 +43,16 @@
     - name: Inspect a stopped standby site
       ansible.builtin.import_tasks: tasks/inspect_standby.yml
 
-    - name: Read the stores of the installed agent
+    - name: Read the stores and the timer of the installed agent
       custodes.security_dr.vault_protection_host_info:
-        name: "{{ vault_snapshot_name | default('') }}"
+        name: "{{ vault_snapshot_name | default(vault_protect_agent.variables.vault_snapshot_name) | default('') }}"
       become: true
       register: __assess_agent
       # The result has secrets. Without it, the assessment reports that no store is known.
       no_log: true
       ignore_errors: true
       ignore_unreachable: true
-      when:
-        - group_names | intersect(['vault', 'vault_site_b']) | length > 0
-        - hostvars['localhost'].vault_store | default('') is falsy
-        - hostvars['localhost'].vault_recovery_store | default('') is falsy
+      when: group_names | intersect(['vault', 'vault_site_b']) | length > 0
 
 - name: Assess the Vault cluster
   hosts: localhost
@@ -82,6 +79,7 @@
       vars:
         __assess_vault: "{{ __assess_inputs.vault }}"
         __assess_stores: "{{ __assess_inputs.stores }}"
+        __assess_timers: "{{ __assess_inputs.timers }}"
         __assess_rpo: "{{ __assess_inputs.rpo if vault_rpo | default(none) in [none, ''] else vault_rpo }}"
         __assess_directory: "{{ vault_assess_directory | default('.', true) }}"
         __assess_fail_on: "{{ vault_assess_fail_on | default('never', true) }}"

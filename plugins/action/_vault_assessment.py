@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
 SPEC: dict[str, dict[str, Any]] = {
     "vault": {"type": "dict", "required": True},
     "options": {"type": "dict", "required": True},
+    "timers": {"type": "dict", "default": {}},
 }
 
 
@@ -42,7 +43,7 @@ class ActionModule(Action):
             options = validate_options("the assessment", {**CONNECTION_SPEC, **AUTH_SPEC, **ASSESSMENT_SPEC}, given)
             if options["url"]:
                 options["url"] = normalize_address(options["url"])
-            result = assess_options(options, os.environ)
+            result = assess_options(options, os.environ, args["timers"])
         except CustodesError as error:
             result = {"failed": True, "msg": str(error)}
         return mask_result(result, given, list_login_secrets(given))

@@ -62,7 +62,14 @@ class ActionModule(Action):
             escrow = self._read_stores("vault_escrow_stores")
         except (AnsibleError, CustodesError, OSError, ValueError) as error:
             return {"changed": False, "problem": hide(str(error), self._seen, [])}
-        return {"changed": False, "problem": "", "vault": vault, "stores": [*backup.stores, *escrow], "rpo": backup.rpo}
+        return {
+            "changed": False,
+            "problem": "",
+            "vault": vault,
+            "stores": [*backup.stores, *escrow],
+            "rpo": backup.rpo,
+            "timers": self._read_timers(),
+        }
 
     @property
     def _is_in_kit(self) -> bool:
@@ -80,6 +87,11 @@ class ActionModule(Action):
         hosts = [host for group in GROUPS.values() for host in self._variables["groups"].get(group, ())]
         values = {host: read_set(self._variables["hostvars"][host], [name]) for host in hosts}
         return {host: found[name] for host, found in values.items() if found}
+
+    def _read_timers(self) -> dict[str, str]:
+        inspections = self._read_from_nodes("__assess_agent")
+        facts = {host: result.get("host", {}) for host, result in inspections.items()}
+        return {host: found["timer_problem"] for host, found in facts.items() if "timer_problem" in found}
 
     def _find_cluster(self) -> dict[str, Any]:
         given = controller_connection(self._read("vault_assess_vault") or {}, environment=not self._is_in_kit)

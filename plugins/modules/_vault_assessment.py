@@ -34,6 +34,10 @@ options:
     description: Its other options.
     type: dict
     required: true
+  timers:
+    description: Problem of the snapshot timer, or an empty string, by host.
+    type: dict
+    default: {}
 """
 
 EXAMPLES = r"""

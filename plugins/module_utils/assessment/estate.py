@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from ..backup.schedule import DEFAULT_RPO, MIN_RPO
@@ -70,7 +70,12 @@ def format_age(seconds: float) -> str:
 
 @dataclass(frozen=True)
 class Estate:
-    """A cluster, its stores and its second site. `rpo` is the user's objective in seconds."""
+    """A cluster, its stores and its second site.
+
+    Attributes:
+        rpo: the user's objective in seconds.
+        timers: the result of `find_timer_problem` for each inspected host with a snapshot agent.
+    """
 
     cluster: Cluster
     stores: Sequence[Backups]
@@ -79,6 +84,7 @@ class Estate:
     inventory: Sequence[str] = ()
     standby: Standby | None = None
     regions: Regions = field(default_factory=Regions)
+    timers: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def snapshots(self) -> list[Snapshot]:

@@ -45,14 +45,16 @@ DISASTERS = (
 )
 
 
-def assess_options(options: Mapping[str, Any], environ: Mapping[str, str]) -> dict[str, Any]:
+def assess_options(
+    options: Mapping[str, Any], environ: Mapping[str, str], timers: Mapping[str, str] | None = None
+) -> dict[str, Any]:
     """Return the result of vault_assessment_info for its validated options. Raises CustodesError."""
     if options["rpo"] is not None and options["rpo"] <= 0:
         raise ConfigError("Cannot use rpo: it must be longer than 0 seconds. Use a duration such as 30m.")
     stores, rpo, inventory = options["stores"] or [], options["rpo"], options["inventory"]
     regions = Regions((options["cluster_region"] or "").strip(), (options["seal_region"] or "").strip())
     connection = Connection.from_options(options)
-    assessment = assess(connection, options, environ, stores, rpo, inventory, options["sites"], regions)
+    assessment = assess(connection, options, environ, stores, rpo, inventory, options["sites"], regions, timers)
     return {"changed": False, "assessment": assessment}
 
 
@@ -65,12 +67,13 @@ def assess(
     inventory: Sequence[str] = (),
     sites: Mapping[str, Any] | None = None,
     regions: Regions | None = None,
+    timers: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
     """Observe a cluster and its stores, and return the assessment. Raises CustodesError only for invalid options."""
     standby, url = observe_sites(connection, sites) if sites else (None, connection.url)
     cluster = observe_cluster(replace(connection, url=url), options, environ, needs_keys=bool(stores or sites))
     backups = observe_stores(stores, cluster, time.time())
-    return conclude(Estate(cluster, backups, time.time(), rpo, inventory, standby, regions or Regions()))
+    return conclude(Estate(cluster, backups, time.time(), rpo, inventory, standby, regions or Regions(), timers or {}))
 
 
 def conclude(estate: Estate) -> dict[str, Any]:

@@ -42,6 +42,16 @@ def find_problem(config: Path, run: Callable[[Sequence[str]], tuple[int, str]], 
     return f"{AGENT} snapshot {check} exits with {status}: {shorten_output(output)}" if status else ""
 
 
+def find_timer_problem(name: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+    """Return "stopped", "disabled" or "" for the timer of an agent. `name` is ``snapshot`` or ``snapshot-NAME``."""
+    # The second name is that of earlier releases.
+    for timer in (f"custodes-{name}.timer", f"vault-{name}.timer"):
+        if run(["systemctl", "is-active", timer])[0] == 0:
+            state = run(["systemctl", "is-enabled", timer])[1].split()
+            return "" if "enabled" in state else "disabled"
+    return "stopped"
+
+
 def reads_restore_note() -> bool:
     """Return False for the agent of a release that does not know the note of a recovery."""
     with suppress(OSError, zipfile.BadZipFile), zipfile.ZipFile(AGENT) as agent:

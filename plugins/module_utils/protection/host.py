@@ -24,6 +24,7 @@ from ..node.agent_files import SavedFile, save_files
 from ..node.agent_jobs import ADDED_STORES, SECRET_ID
 from ..node.agent_needs import has_fapolicyd, read_systemd_version
 from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND
+from ..node.backup_agent import find_timer_problem
 from ..node.own_addresses import list_own_addresses
 from ..node.server_config import read_configuration
 from ..node.server_identity import read_identity
@@ -90,6 +91,7 @@ class Facts(TypedDict, total=False):
         python: None if it does not run.
         sandbox_obstacle: see `sandbox.find_obstacle`.
         timeout: the time limit of the installed snapshot service.
+        timer_problem: see `find_timer_problem`. Only a host with a snapshot agent has it.
         units: the UNIT_OPTIONS of each service in `configs`.
         files: see `save_files`.
         unreadable: the errors for the files of an installed agent that are damaged.
@@ -111,6 +113,7 @@ class Facts(TypedDict, total=False):
     configs: dict[str, dict[str, Any]]
     credentials: dict[str, str]
     timeout: str
+    timer_problem: str
     units: dict[str, dict[str, str]]
     files: dict[str, SavedFile]
     unreadable: list[str]
@@ -169,6 +172,8 @@ def inspect_host(options: Mapping[str, Any], run: RunProgram) -> Facts:
         _add_installed(facts, suffix, options["directories"])
     except FileError as error:
         facts["unreadable"].append(str(error))
+    if facts["configs"]["snapshot"]:
+        facts["timer_problem"] = find_timer_problem(f"snapshot{suffix}", run)
     facts["escrows"] = _ask_for_escrows(facts["configs"]["restore-test"], run)
     return facts
 
