@@ -24,6 +24,7 @@ from ..base.files import read_own_json, write_json
 from ..base.journal import JOURNAL_LINES
 from ..base.service_paths import Permissions, ensure_directory
 from ..net.addresses import resolve_name
+from . import fapolicyd
 from .listeners import is_loopback
 from .own_addresses import list_own_addresses
 from .saved_server import Footprint, Installation, SavedServer
@@ -39,6 +40,7 @@ START_SECONDS = 120
 _USUAL_SERVICES = ("vault", "openbao", "bao")
 _USUAL_DATA_PATHS = ("/opt/vault/data", "/opt/openbao/data")
 _UNIT_DIRECTORIES = ("/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system")
+_FAPOLICYD_NOTE = f"Let fapolicyd trust the program and the plugins, by their SHA-256 in {fapolicyd.TRUST_FILE}."
 _COMMAND_LINES = "/proc/[0-9]*/cmdline"
 
 
@@ -62,6 +64,7 @@ class Survey(TypedDict):
         resolved: the IP addresses of the names of all hosts, as this host sees them.
         free_bytes: the least free space for the uploads, the large files and the data.
         secret_files, large_files: the paths and the checksums of those files that the host has.
+        notes: sentences for the plan, about further changes that this host needs.
     """
 
     state: str
@@ -75,6 +78,7 @@ class Survey(TypedDict):
     free_bytes: int
     secret_files: list[str]
     large_files: list[str]
+    notes: list[str]
 
 
 def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence[str] = ()) -> Survey:
@@ -87,6 +91,7 @@ def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence
         "state": state.value,
         "evidence": evidence,
         "problems": list(_iter_problems(footprint["ports"] if state is HostState.BLANK else [])),
+        "notes": [_FAPOLICYD_NOTE] if fapolicyd.is_running() else [],
         "machine": platform.machine(),
         "hostname": socket.gethostname(),
         "addresses": addresses,
@@ -109,6 +114,7 @@ def install(installer: Installer, job: Installation, recovery_id: str, uploads: 
         raise RecoveryError(f"Cannot install a server: {evidence}. This host was not changed. Use a blank host.")
     installer.add_account(job["account"])
     installer.add_entries(job["entries"], uploads)
+    installer.allow_programs(job["entries"])
 
 
 def locate_tls(server: SavedServer, join_ca_file: str) -> TlsFiles:

@@ -21,7 +21,7 @@ from ..base.owned_files import Content
 from ..base.service_paths import Permissions
 from ..base.streams import hash_chunks, iter_chunks, open_large
 from ..base.text import shorten_output
-from . import system_cas
+from . import fapolicyd, system_cas
 from .large_files import CAPABILITIES
 from .saved_server import Account, Entry, select
 
@@ -89,6 +89,11 @@ class Installer:
                 raise FileError(
                     f"Cannot install {entry['path']}: {explain(error)}. Fix the cause, and run this again."
                 ) from error
+
+    def allow_programs(self, entries: Iterable[Entry]) -> None:
+        """Let the server's user run the installed programs, as their package would."""
+        if fapolicyd.is_running() and not self._check_mode:
+            fapolicyd.trust(entries, partial(require, self._run))
 
     def _add(self, entry: Entry, uploads: Mapping[str, str]) -> bool:
         kind, path, user = entry["kind"], entry["path"], _find_user(entry["owner"])

@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers i
     read_servers,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
+    fapolicyd,
     server_capture,
     server_credentials,
     server_surroundings,
@@ -346,3 +347,14 @@ def test_a_server_of_version_1_also_survives_a_reboot(host):
     host.reboot()
     assert (host.root / "run/vault").is_dir()
     assert "/run/not-saved" in plan(saved)["todo"][0]
+
+
+def test_a_simulated_fapolicyd_gets_the_programs_only_while_it_runs(host, monkeypatch):
+    monkeypatch.setattr(fapolicyd, "_PIPE", f"{host.root}/pipe")
+    monkeypatch.setattr(fapolicyd, "TRUST_FILE", f"{host.root}/trust")
+    entries = [{"kind": "large", "path": f"{host.root}/vault", "size": 7, "sha256": "abc", "machine": "x86_64"}]
+    Installer(pytest.fail).allow_programs(entries)
+    host.write({"pipe": ""})
+    loaded = []
+    Installer(lambda _command: loaded.append(host.read("trust")) or (0, "")).allow_programs(entries)
+    assert loaded == ["ROOT/vault 7 abc\n"]

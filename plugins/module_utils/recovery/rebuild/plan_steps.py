@@ -113,6 +113,7 @@ def plan(context: Context) -> None:
     binary = _read_binary(context)
     for host, planned in plan_servers(progress, is_seal_lost=is_seal_lost).items():
         machine = progress.reports[host]["survey"]["machine"]
+        planned["notes"] += progress.reports[host]["survey"].get("notes", ())
         progress.plans[host] = choose_programs(planned, machine, _list_available(progress, host), binary)
         _check_space(context, host)
 
