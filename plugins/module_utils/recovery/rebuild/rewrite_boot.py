@@ -13,7 +13,8 @@ from ...node import server_credentials, server_texts
 from ...node.saved_server import Entry, SavedServer, is_within, make_root_entry, select
 
 _RULES = "/etc/tmpfiles.d"
-_CLEARED = ("/run", "/run/lock", "/dev/shm", "/tmp")  # noqa: S108 - these paths are only compared
+_SHARED = ("/run/lock", "/dev/shm", "/tmp")  # noqa: S108 - these paths are only compared
+_CLEARED = ("/run", *_SHARED)
 _OF_SYSTEMD = ("/run/systemd", "/run/credentials", "/run/user")
 _TYPES = {"parent": "d", "directory": "d", "empty": "f", "link": "L"}
 
@@ -31,6 +32,10 @@ def add_boot_rules(server: SavedServer) -> list[str]:
         if entry["kind"] == "large":
             todo.append(f"Move the program {path} to a permanent directory, because a reboot deletes it.")
             continue
+        has_content = any(posixpath.dirname(other["path"]) == path for other in cleared)
+        if entry["kind"] == "directory" and has_content and posixpath.dirname(_resolve(path)) in _SHARED:
+            # Where every user can create a directory, root installs files only into its own.
+            entry.update({"owner": "root", "group": server["account"]["groups"][0], "mode": "0770"})
         if entry["kind"] not in _TYPES:
             entry["boot_copy"] = _name_copy(path)
             todo.append(
