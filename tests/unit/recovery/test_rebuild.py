@@ -5,6 +5,7 @@
 
 import sys
 from dataclasses import replace
+from datetime import datetime, timezone
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -22,6 +23,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebu
     takeover_steps,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import RebuildRun
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import (
+    RunResult,
+    build_record,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import result_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import Route
 from lab.pki import Authority
 
@@ -219,3 +225,11 @@ def test_with_ssh_only_the_hosts_need_to_resolve_the_name_of_the_certificate(sta
         start(report)
     monkeypatch.setattr(Route.detour, "has_host", lambda _host: True)
     assert start(report).nodes == ["http://a:8200"]
+
+
+def test_the_summary_lists_what_is_left_to_do(start, monkeypatch):
+    monkeypatch.setitem(SERVER, "rotated_logs", ["/log/audit.log"])
+    context = start(answer())
+    advance(context)
+    record = build_record(context.journal, RunResult("recovered", 60), datetime.now(timezone.utc))
+    assert sum("/log/audit.log" in line for line in result_lines(record)) == 1
