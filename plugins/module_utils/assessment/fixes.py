@@ -21,7 +21,7 @@ from .places import PORTABLE_SEALS, Places
 
 COLLECTION = "custodes.security_dr"
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}
-PLACEHOLDER = re.compile(r"\b(?:BUCKET|NEW_NODE|PROFILE|(?:STORE|CLUSTER|SEAL)_REGION|SEAL\.yml)\b")
+PLACEHOLDER = re.compile(r"\b(?:BUCKET|CURRENT_INVENTORY|NEW_NODE|PROFILE|(?:STORE|CLUSTER|SEAL)_REGION|SEAL\.yml)\b")
 """The words that stand for a value that the assessment was not given."""
 _SCHEMES = {"s3": "s3", "gcs": "gs", "azure": "az"}
 
@@ -149,6 +149,10 @@ class Fixes:
         variables = {"vault_store": format_store(store or self.store or self._new_store)}
         variables |= {"vault_rpo": format_span(self.rpo)} if self.rpo else {}
         return self._run("protect_vault", self.inventory or ["inventory"], variables)
+
+    def protect_new_nodes(self) -> str:
+        """Return `protect` after a change of the nodes. In a kit, the inventory of this run has the previous ones."""
+        return self.protect() if self.cluster.pods else replace(self, inventory=["CURRENT_INVENTORY"]).protect()
 
     def prove_again(self) -> str:
         """Return the playbook that takes a snapshot and restores it, whatever was proven before."""

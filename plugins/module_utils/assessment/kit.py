@@ -49,7 +49,9 @@ def check_kit(estate: Estate) -> Iterator[Finding]:
         return
     passport = estate.snapshots[0].passport if isinstance(keys, Unknown) else keys
     if difference := compare(record, _get_version(estate), passport["nodes"]):
-        yield Finding("kit_outdated", difference, estate.fixes.protect())
+        has_new_nodes = compare(record, None, passport["nodes"])
+        fix = estate.fixes.protect_new_nodes() if has_new_nodes else estate.fixes.protect()
+        yield Finding("kit_outdated", difference, fix)
 
 
 def _find_record(estate: Estate) -> KitRecord | None:

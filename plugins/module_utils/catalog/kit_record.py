@@ -25,7 +25,7 @@ from .evidence import read_if_present
 
 FORMAT = 1
 OUTDATED = "The recovery kit is outdated"
-ADVICE = "Run protect_vault, and replace the copies of the kit."
+ADVICE = "Run protect_vault with an inventory of the current nodes, and replace the copies of the kit."
 _SECONDS = 60.0
 """The time that one store may add to a backup."""
 _FIELDS = {

@@ -611,3 +611,11 @@ def test_a_timer_that_is_stopped_or_disabled_is_a_finding(status, state, count):
     problem = find_timer_problem("snapshot", lambda command: simulated_systemctl[command[1]])
     findings = conclude(Estate(CLUSTER, [STORE], NOW, timers={"a": problem, "b": problem}))["findings"]
     assert [finding["id"] for finding in findings].count("timer_disabled") == count
+
+
+@pytest.mark.parametrize(("nodes", "uses_inventory"), [({}, True), ({"lost": "lost:8201"}, False)])
+def test_the_fix_for_a_kit_with_other_nodes_does_not_use_its_inventory(nodes, uses_inventory):
+    stores = store(kit=describe_kit("id", ["2.6.0"], nodes, "", True))
+    findings = conclude(Estate(CLUSTER, stores, NOW, None, ["/kit/inventory.yml"]))["findings"]
+    (fix,) = [one["fix"] for one in findings if one["id"] == "kit_outdated"]
+    assert ("/kit/inventory.yml" in fix) is uses_inventory
