@@ -56,11 +56,12 @@ class ActionModule(Action):
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
 
 
-def read_kit_hosts(path: Path) -> dict[str, dict[str, Any]]:
+def read_kit_hosts(path: Path, only_group: str = "") -> dict[str, dict[str, Any]]:
     """Return the variables of each host in the kit, or nothing if its inventory is missing or has another form."""
     with suppress(OSError, yaml.YAMLError, AttributeError, KeyError, TypeError, ValueError):
         groups = yaml.load((path / INVENTORY).read_bytes(), _Loader)  # noqa: S506 - a SafeLoader
-        return {str(name): dict(host) for group in groups.values() for name, host in group["hosts"].items()}
+        chosen = [groups[only_group]] if only_group else groups.values()
+        return {str(name): dict(host) for group in chosen for name, host in group["hosts"].items()}
     return {}
 
 

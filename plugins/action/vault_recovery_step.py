@@ -16,16 +16,18 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import drop_backup_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_namesake, read_request
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import MARKER, find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import read_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
@@ -48,6 +50,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebu
     NamespaceRun,
     RebuildRun,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.replace import survey as replace_survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
     STORES_SPEC,
     is_url,
@@ -133,6 +136,8 @@ class ActionModule(Action):
     ) -> Context | dict[str, Any]:
         """Return the run, or the request whose answers it needs before it knows its nodes."""
         terminal, hostvars = Terminal(Display().display, Display().warning), variables.get("hostvars", {})
+        if settings.replaces_node:
+            return self._begin_replacement(settings, terminal, previous, answers, variables)
         rebuild = RebuildRun()
         if previous is None:
             _check_kit_is_loaded(settings, variables)
@@ -155,6 +160,28 @@ class ActionModule(Action):
         context = opening.start(settings, terminal, self._task.check_mode, pods.missing_urls)
         context.journal.put(pods)
         context.journal.put(rebuild)
+        return context
+
+    def _begin_replacement(
+        self,
+        settings: Settings,
+        terminal: Terminal,
+        previous: Mapping[str, Any] | None,
+        answers: Answers,
+        variables: Mapping[str, Any],
+    ) -> Context | dict[str, Any]:
+        # With a common journal, a later recovery would take the new node for a server that it may overwrite.
+        settings = replace(settings, directory=f"{settings.directory}/replace-node")
+        if previous is not None and not previous.get("is_surveying"):
+            return opening.resume(settings, terminal, previous)
+        kit, rebuild = _read_kit(variables)
+        hostvars = variables["hostvars"]
+        if previous is None:
+            return {"is_surveying": True, "request": replace_survey.request_survey(settings, kit, rebuild, hostvars)}
+        settings, progress = replace_survey.accept_hosts(settings, kit, rebuild, to_plain(answers), hostvars)
+        context = opening.start(settings, terminal, self._task.check_mode)
+        context.journal.put(rebuild)
+        context.journal.put(progress)
         return context
 
     def _add_common_store(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -192,6 +219,17 @@ def _check_kit_is_loaded(settings: Settings, variables: Mapping[str, Any]) -> No
             f"Cannot start the recovery: Ansible reads the kit's variables only for an inventory file in {kit}. "
             "Nothing was changed. Copy your inventory there, and name that copy with -i."
         )
+
+
+def _read_kit(variables: Mapping[str, Any]) -> tuple[replace_survey.Kit, RebuildRun]:
+    path = find_kit(variables.get("ansible_inventory_sources", ()))
+    if path is None:
+        raise replace_survey.refuse("Run this playbook in the recovery kit, which protect_vault writes.")
+    urls = {name: host["vault_api_addr"] for name, host in read_kit_hosts(path).items() if "vault_api_addr" in host}
+    has_second_site = bool(read_kit_hosts(path, GROUPS["b"]))
+    kit = replace_survey.Kit(read_json(path / MARKER)["cluster_id"], urls, has_second_site)
+    saved = read_servers(path)
+    return kit, RebuildRun(saved.servers, saved.stored, saved.own_pki)
 
 
 def _read_saved_servers(variables: Mapping[str, Any]) -> SavedServers:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleError
@@ -43,7 +44,12 @@ class RebuildHost:
 
     def perform(self, options: Mapping[str, Any]) -> Result:
         """Return the result of the operation. Raises AnsibleError."""
-        steps = {"survey": self._survey, "install": self._install, "start": self._start}
+        steps = {
+            "survey": self._survey,
+            "install": self._install,
+            "start": self._start,
+            "capture": partial(self.call, "capture"),
+        }
         try:
             return steps[options["step"]](to_plain(options))
         except CustodesError as error:

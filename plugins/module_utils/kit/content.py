@@ -64,6 +64,7 @@ class EntryPoint(NamedTuple):
 ENTRY_POINTS = (
     EntryPoint("recover_vault", "No node has its data", "", "vault-lost.md"),
     EntryPoint("recover_vault_quorum", "Most nodes are lost", "-e vault_quorum_lost=HOST,HOST", "vault-quorum-lost.md"),
+    EntryPoint("replace_vault_node", "One host is lost", "-i LIVING_AND_NEW_HOSTS", "vault-node-lost.md"),
     EntryPoint("recover_vault_secrets", "A secret was deleted", "-e vault_secrets_paths=secret/app/db"),
     EntryPoint("review_lost_window", "After a recovery, list what it has lost", "", "lost-window.md"),
     EntryPoint("prove_vault", "Prove this kit and the key shares, without touching the cluster"),

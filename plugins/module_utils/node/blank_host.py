@@ -59,6 +59,7 @@ class Survey(TypedDict):
 
     Attributes:
         state, evidence: the value of a `HostState`, and a clause that names the process or the file of a server.
+        has_data: whether a server has ever started with one of the data directories.
         problems: clauses that say why no server can be built here.
         ip: the host's own address for the name under which others reach it, or "".
         resolved: the IP addresses of the names of all hosts, as this host sees them.
@@ -69,6 +70,7 @@ class Survey(TypedDict):
 
     state: str
     evidence: str
+    has_data: bool
     problems: list[str]
     machine: str
     hostname: str
@@ -90,6 +92,7 @@ def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence
     return {
         "state": state.value,
         "evidence": evidence,
+        "has_data": any(map(_has_data, footprint["data_paths"])),
         "problems": list(_iter_problems(footprint["ports"] if state is HostState.BLANK else [])),
         "notes": [_FAPOLICYD_NOTE] if fapolicyd.is_running() else [],
         "machine": platform.machine(),
@@ -157,7 +160,7 @@ def _find_state(footprint: Footprint, recovery_id: str) -> tuple[HostState, str]
     if found := _search(_COMMAND_LINES, rb"\A[^\0]*(?:vault|bao)[^\0/]*\0server\0"):
         return HostState.RUNNING, f"a server runs as process {Path(found[0]).parent.name}"
     for path in (*footprint["data_paths"], *_USUAL_DATA_PATHS):
-        if any(os.path.exists(f"{path}/{name}") for name in ("vault.db", "raft/raft.db")):
+        if _has_data(path):
             return HostState.HAS_DATA, f"{path} has Raft data"
     if marker and not marker.get("has_started"):
         # The files are those of an abandoned recovery.
@@ -169,6 +172,10 @@ def _find_state(footprint: Footprint, recovery_id: str) -> tuple[HostState, str]
     if existing := list(filter(os.path.lexists, files)):
         return HostState.STOPPED, f"{existing[0]} belongs to a stopped server"
     return HostState.BLANK, ""
+
+
+def _has_data(path: str) -> bool:
+    return any(os.path.exists(f"{path}/{name}") for name in ("vault.db", "raft/raft.db"))
 
 
 def _search(files: str, pattern: bytes) -> list[str]:

@@ -27,6 +27,7 @@ from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.spec import StoreSpec, read_stores
 from ..vault import auth
+from ..vault.audit import list_audit_logs
 from ..vault.client import VaultClient
 from ..vault.failures import check_raft
 from ..vault.health import NodeHealth, read_health, read_peers
@@ -211,7 +212,7 @@ def observe_cluster(run: Run, reader: Reader) -> Cluster:
     servers = (host.facts["server"] for host in run.nodes)
     server = next((server for server in servers if seal_type in server.get("seals", {})), Server())
     voters = [peer["node_id"] for peer in peers if peer["voter"]]
-    cluster = Cluster(health, nodes, len(peers), server, reader.read(_read_audit_logs) or [], notes, voters)
+    cluster = Cluster(health, nodes, len(peers), server, reader.read(list_audit_logs) or [], notes, voters)
     if not run.is_in_pods:
         return cluster
     server, obstacle = observe_pod(run.admin["kubernetes"], health.product, os.environ)
@@ -223,12 +224,6 @@ def _read_members(reader: Reader) -> list[dict[str, Any]]:
     with suppress(CustodesError):
         return reader.read(read_members) or []
     return []
-
-
-def _read_audit_logs(client: VaultClient) -> list[str]:
-    devices = client.request("GET", "sys/audit").get("data") or {}
-    paths = [str((device.get("options") or {}).get("file_path")) for device in devices.values()]
-    return sorted(path for path in paths if path.startswith("/"))
 
 
 def observe_protection(run: Run, reader: Reader, cluster: Cluster, stores: Sequence[StoreSpec]) -> Protection:

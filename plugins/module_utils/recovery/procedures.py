@@ -1,10 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The three procedures of this package, and the entry point of the playbooks.
+"""The procedures of this package, and the entry point of the playbooks.
 
 - restore/ recovers a cluster from a snapshot. rebuild/ adds the steps for blank hosts and for a takeover.
 - quorum/ recovers a cluster from its surviving nodes.
+- replace/ builds a node on a blank host, and joins it to a living cluster.
 - failover/ makes the other one of two sites the active one.
 
 In each of them, decide.py has the order, steps.py lists the steps, and the files ``*_steps.py`` do the work.
@@ -22,12 +23,15 @@ from .engine.step import Procedure
 from .failover.decide import FAILOVER
 from .quorum.decide import QUORUM
 from .rebuild.decide import RECOVERY
+from .replace.decide import REPLACEMENT
 
 
 def choose_procedure(settings: Settings) -> Procedure:
     """Return the procedure that the playbook has asked for."""
     if settings.failover_to:
         return FAILOVER
+    if settings.replaces_node:
+        return REPLACEMENT
     return QUORUM if settings.quorum else RECOVERY
 
 

@@ -38,6 +38,13 @@ def file_device(client: VaultClient, path: str) -> Optional[str]:
     return str((device.get("options") or {}).get("file_path"))
 
 
+def list_audit_logs(client: VaultClient) -> list[str]:
+    """Return the files of the audit devices. Raises VaultError."""
+    devices = client.request("GET", "sys/audit").get("data") or {}
+    paths = [str((device.get("options") or {}).get("file_path")) for device in devices.values()]
+    return sorted(path for path in paths if path.startswith("/"))
+
+
 def enable_file(client: VaultClient, path: str, file_path: str) -> None:
     """Enable a file audit device. Every node needs write access to the file. Raises VaultError."""
     body = {"type": "file", "options": {"file_path": file_path}}

@@ -53,6 +53,8 @@ __vault_recovery_variables:
   log_command: "{{ vault_recovery_log_command }}"
   drill: "{{ vault_recovery_drill }}"
   failover: "{{ vault_recovery_failover }}"
+  replaces_node: "{{ __vault_recovery_replaces_node | default(false) }}"
+  replace_confirm: "{{ vault_replace_confirm | default([], true) }}"
   has_takeover_keys: "{{ __vault_takeover_keys is defined }}"
   takeover_result: "{{ __vault_takeover_result | default({}) }}"
   typed: "{{ __vault_recovery_interview.answers | default({}) }}"

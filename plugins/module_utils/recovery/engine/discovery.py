@@ -91,12 +91,18 @@ def request_reports(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> Reques
     return Request(step="", task="on_hosts", title="Read the address of each server", operations=operations)
 
 
-def complete_hosts(settings: Settings, answers: Sequence[Mapping[str, Any]], hostvars: Mapping[str, Any]) -> Settings:
+def complete_hosts(
+    settings: Settings,
+    answers: Sequence[Mapping[str, Any]],
+    hostvars: Mapping[str, Any],
+    known: Mapping[str, str] | None = None,
+) -> Settings:
     """Return the settings with an address for each host.
 
     Args:
         answers: results of the module vault_protection_host_info, each with its operation in ``item``.
         hostvars: the variables of each host in the inventory.
+        known: the address to try first, by host.
 
     Raises:
         RecoveryError: the address of a host cannot be found.
@@ -116,6 +122,8 @@ def complete_hosts(settings: Settings, answers: Sequence[Mapping[str, Any]], hos
         ssh_host = str(hostvars[host.name].get("ansible_host") or "")
         names = [host.name, ssh_host, report.hostname]
         urls = [url for url in _list_candidates(report, names) if url not in shared]
+        if known and host.name in known:
+            urls.insert(0, known[host.name])
         return host._replace(url=_choose(settings, host, report, urls), unit=report.unit)
 
     hosts = [complete(host) if host.name in reports else host for host in settings.hosts]

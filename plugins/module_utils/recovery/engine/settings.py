@@ -61,6 +61,7 @@ class Settings:
         drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
         quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
         failover_to: the site that a failover makes active. See `for_failover`.
+        replaces_node, replace_confirm: whether to replace a lost node, and the variable vault_replace_confirm.
         lock_id: ID of the locks on the nodes. By default, the journal has it.
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
         binary: the variable vault_binary.
@@ -125,6 +126,8 @@ class Settings:
     failover_lost: list[str] = field(default_factory=list)
     failover_command: str = ""
     failover_planned_only: bool = False
+    replaces_node: bool = False
+    replace_confirm: list[str] = field(default_factory=list)
     lock_id: str = ""
     ask_token: bool = False
     has_takeover_keys: bool = False

@@ -51,7 +51,7 @@ def issue(context: Context, requests: Mapping[str, list[str]]) -> None:
     if requests:
         issued = issue_temporary({host: choices[0] for host, choices in requests.items()})
         facts["chains"], facts["temporary_ca"] = issued["chains"], issued["ca"]
-    _trust(context, _list_roots(context) if requests else "")
+    trust(context, _list_roots(context) if requests else "")
 
 
 def describe_certificate(context: Context, host: str) -> dict[str, str]:
@@ -69,7 +69,7 @@ def _get_known_cas(context: Context) -> str:
     return "".join(report["ca"] for report in context.journal.get(RebuildRun).reports.values())
 
 
-def _trust(context: Context, roots: str) -> None:
+def trust(context: Context, roots: str) -> None:
     """Verify the nodes with the known CAs and these roots from now on. Without any, use the system's CAs."""
     certificates = dict.fromkeys(split_certificates(_get_known_cas(context) + roots))
     with new_file(context.directory / _CA_FILE) as file:
@@ -96,7 +96,7 @@ def sign(context: Context) -> None:
         context.say([f"The certificate of {host} expires at {result.expires_at}. Nothing renews it."])
     progress.signed = signed
     # A killed run can leave the nodes with certificates of both CAs.
-    _trust(context, _list_roots(context) + "".join(one["ca"] for one in signed.values()))
+    trust(context, _list_roots(context) + "".join(one["ca"] for one in signed.values()))
 
 
 def request_replacement(context: Context) -> list[Operation]:

@@ -51,6 +51,11 @@ def request_install(context: Context) -> list[Operation]:
 
 def note_install(context: Context) -> None:
     """Check the answers, and issue the temporary certificates."""
+    certificate_steps.issue(context, accept_install(context))
+
+
+def accept_install(context: Context) -> dict[str, list[str]]:
+    """Check the answers. Return the signing requests of each host that has created a key."""
     answers = {get_host(answer): answer for answer in context.answers}
     locks = [{"item": host, **answer["lock"]} for host, answer in answers.items() if "lock" in answer]
     lock_steps.note_host_locks(context, locks)
@@ -61,8 +66,8 @@ def note_install(context: Context) -> None:
     lock_steps.lock(context, {})
     if problems := list_problems(context.answers):
         raise RecoveryError(f"Cannot install the servers. {problems}")
-    certificate_steps.issue(context, {host: one["requests"] for host, one in answers.items() if one["requests"]})
     context.record("Install the servers", hosts=list(answers))
+    return {host: one["requests"] for host, one in answers.items() if one["requests"]}
 
 
 def request_start(context: Context) -> list[Operation]:
@@ -75,9 +80,14 @@ def request_start(context: Context) -> list[Operation]:
 
 
 def note_start(context: Context) -> None:
-    """Wait until the controller reaches each node."""
+    """Wait for the nodes of a recovery, which can also do without the seal."""
+    advice = "" if context.run.is_shamir else _SEAL_ADVICE
+    await_start(context, advice)
+
+
+def await_start(context: Context, advice: str = "") -> None:
+    """Wait until the controller reaches each node. `advice` follows the error of a server that has not started."""
     if problems := list_problems(context.answers):
-        advice = "" if context.run.is_shamir else _SEAL_ADVICE
         raise RecoveryError(f"{problems}{advice}")
     try:
         wait_for(context.pollers(context.nodes), "reachable", START_SECONDS)

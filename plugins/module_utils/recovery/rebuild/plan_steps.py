@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import datetime, timezone
 
 from ...backup.server_files import download
@@ -28,7 +28,7 @@ from ..restore.snapshot_choice import make_downloads
 from . import questions
 from .program import choose_programs, find_program_problem, read_binary
 from .progress import NamespaceRun, RebuildRun
-from .rewrite import describe_plan, list_old_urls
+from .rewrite import HostPlan, describe_plan, list_old_urls
 from .survey import PROBE_SECONDS, plan_servers
 
 _TAKEOVER = "the new nodes write their snapshots to production's store, and the kit then describes them."
@@ -45,8 +45,7 @@ def prepare(context: Context) -> None:
 
     progress.installs = _needs_installation(context)
     if progress.installs:
-        _download(context)
-        progress.program_problem = "" if context.settings.binary else _find_program_problem(context)
+        get_programs(context, Source.of(context.state["chosen"]).manifest.get("vault_version") or "")
     elif context.settings.seal_lost and context.state.get("rebuild", {}).get("has_seal"):
         raise RecoveryError(
             "Cannot leave the seal out: an earlier run has initialized these servers with it. Reinstall the hosts."
@@ -78,6 +77,13 @@ def _list_missing(progress: RebuildRun, host: str) -> list[Entry]:
     return [entry for entry in entries if entry["sha256"] not in present]
 
 
+def get_programs(context: Context, oldest_version: str) -> None:
+    """Download the programs and the plugins, and find out whether the run needs vault_binary."""
+    progress = context.journal.get(RebuildRun)
+    _download(context)
+    progress.program_problem = "" if context.settings.binary else _find_program_problem(progress, oldest_version)
+
+
 def _download(context: Context) -> None:
     progress = context.journal.get(RebuildRun)
     replaced = [server["program"] for server in progress.servers.values() if context.settings.binary]
@@ -92,16 +98,15 @@ def _download(context: Context) -> None:
             context.warn(f"The saved {entry['path']} is unusable. {error}")
 
 
-def _list_available(progress: RebuildRun, host: str) -> list[str]:
+def list_available(progress: RebuildRun, host: str) -> list[str]:
+    """Return the checksums of the large files that the controller or the host has."""
     return [*progress.files, *progress.reports[host]["survey"]["large_files"]]
 
 
-def _find_program_problem(context: Context) -> str:
-    progress = context.journal.get(RebuildRun)
-    version = Source.of(context.state["chosen"]).manifest.get("vault_version") or ""
+def _find_program_problem(progress: RebuildRun, version: str) -> str:
     for host, planned in progress.plans.items():
         machine = progress.reports[host]["survey"]["machine"]
-        if problem := find_program_problem(planned["server"], machine, version, _list_available(progress, host)):
+        if problem := find_program_problem(planned["server"], machine, version, list_available(progress, host)):
             return problem
     return ""
 
@@ -110,12 +115,9 @@ def plan(context: Context) -> None:
     """Plan the server of each host, and show the plan."""
     progress = context.journal.get(RebuildRun)
     is_seal_lost = questions.is_seal_lost(context)
-    binary = _read_binary(context)
-    for host, planned in plan_servers(progress, is_seal_lost=is_seal_lost).items():
-        machine = progress.reports[host]["survey"]["machine"]
-        planned["notes"] += progress.reports[host]["survey"].get("notes", ())
-        progress.plans[host] = choose_programs(planned, machine, _list_available(progress, host), binary)
-        _check_space(context, host)
+    plans = plan_servers(progress, is_seal_lost=is_seal_lost)
+    data_bytes = FREE_SPACE_FACTOR * (context.state["chosen"].get("state_size") or 0)
+    settle_programs(context, plans, "the snapshot's version or a newer one", data_bytes)
 
     if questions.get_seal_type(context) == "shamir":
         context.run.seal_type = "shamir"
@@ -125,7 +127,17 @@ def plan(context: Context) -> None:
     context.say(context.clean(["Plan for the blank hosts:", *_iter_plan(context)]))
 
 
-def _read_binary(context: Context) -> Entry | None:
+def settle_programs(context: Context, plans: Mapping[str, HostPlan], wanted_version: str, data_bytes: int) -> None:
+    """Keep these plans with the programs that are available, if those and the data fit on the hosts."""
+    progress, binary = context.journal.get(RebuildRun), _read_binary(context, wanted_version)
+    for host, planned in plans.items():
+        machine = progress.reports[host]["survey"]["machine"]
+        planned["notes"] += progress.reports[host]["survey"].get("notes", ())
+        progress.plans[host] = choose_programs(planned, machine, list_available(progress, host), binary)
+        _check_space(progress, host, data_bytes)
+
+
+def _read_binary(context: Context, wanted_version: str) -> Entry | None:
     progress = context.journal.get(RebuildRun)
     if path := questions.get_binary(context):
         binary = read_binary(path)
@@ -134,15 +146,13 @@ def _read_binary(context: Context) -> Entry | None:
     if progress.program_problem:
         raise RecoveryError(
             f"Cannot build the servers: {progress.program_problem}. Set vault_binary to the path of that program on "
-            "the controller, in the snapshot's version or a newer one."
+            f"the controller, in {wanted_version}."
         )
     return None
 
 
-def _check_space(context: Context, host: str) -> None:
-    progress = context.journal.get(RebuildRun)
+def _check_space(progress: RebuildRun, host: str, data: int) -> None:
     programs = sum(entry["size"] for entry in _list_missing(progress, host))
-    data = FREE_SPACE_FACTOR * (context.state["chosen"].get("state_size") or 0)
     # The uploaded copy of the programs is deleted before the restore.
     needed, free = programs + max(programs, data), progress.reports[host]["survey"]["free_bytes"]
     if free < needed:
@@ -162,12 +172,17 @@ def _find_escrow(context: Context) -> None:
         )
 
 
-def _iter_plan(context: Context) -> Iterator[str]:
-    progress, chosen = context.journal.get(RebuildRun), context.state["chosen"]
+def iter_installations(progress: RebuildRun) -> Iterator[str]:
+    """Yield the plan's lines about the server of each host."""
     for planned in progress.plans.values():
         first, *details = describe_plan(planned)
         yield f"  - {first}"
         yield from (f"    {line}" for line in details)
+
+
+def _iter_plan(context: Context) -> Iterator[str]:
+    progress, chosen = context.journal.get(RebuildRun), context.state["chosen"]
+    yield from iter_installations(progress)
     if uncertified := ", ".join(progress.list_uncertified()):
         yield f"  - Create private keys on {uncertified}, and start behind a temporary CA."
     yield f"  - {describe_restore(context)}"

@@ -26,18 +26,21 @@ _SEAL, _BINARY, _TAKEOVER, _INSTALL = "seal", "binary", "takeover", "install"
 
 def list_for_plan(context: Context) -> list[Question]:
     """Return the questions on which the plan depends."""
-    settings, progress = context.settings, context.journal.get(RebuildRun)
     questions = []
-    if _can_use_seal(context) and settings.seal_lost is None:
+    if _can_use_seal(context) and context.settings.seal_lost is None:
         text = (
             f"Can the new hosts use the key of the {get_seal_type(context)} seal? Type yes, or type lost to recover "
             "with the escrow snapshot and the recovery keys"
         )
         questions.append(Question(name=_SEAL, text=text, is_secret=False, choices=["yes", "lost"]))
-    if progress.program_problem:
-        text = f"Enter the path of the server's program (vault_binary), because {progress.program_problem}"
-        questions.append(Question(name=_BINARY, text=text, is_secret=False, choices=[]))
-    return questions
+    return questions + list_for_program(context)
+
+
+def list_for_program(context: Context) -> list[Question]:
+    """Return the question for vault_binary, if the saved program is unusable."""
+    problem = context.journal.get(RebuildRun).program_problem
+    text = f"Enter the path of the server's program (vault_binary), because {problem}"
+    return [Question(name=_BINARY, text=text, is_secret=False, choices=[])] if problem else []
 
 
 def list_for_release(context: Context) -> list[Question]:
@@ -69,7 +72,7 @@ def list_for_purpose(context: Context) -> list[Question]:
 def list_for_secrets(context: Context) -> list[Question]:
     """Return the questions for the values that the kit does not hold."""
     progress = context.journal.get(RebuildRun)
-    questions = [_ask_for(need) for need in list_open_needs(progress)]
+    questions = list_for_needs(context)
     # Production would not know the certificates that a copy has signed, and could not revoke them.
     offers_pki = context.takes_over and progress.list_uncertified() and not context.settings.pki_token
     if progress.own_pki and offers_pki:
@@ -80,6 +83,11 @@ def list_for_secrets(context: Context) -> list[Question]:
         )
         questions.append(Question(name=PKI_TOKEN, text=text, is_secret=True, choices=[]))
     return questions
+
+
+def list_for_needs(context: Context) -> list[Question]:
+    """Return the questions for the withheld values of the servers."""
+    return [_ask_for(need) for need in list_open_needs(context.journal.get(RebuildRun))]
 
 
 def _ask_for(need: Need) -> Question:

@@ -118,6 +118,11 @@ def describe_plan(plan: HostPlan) -> list[str]:
     ]
 
 
+def get_raft_address(plan: HostPlan) -> str:
+    """Return the address of the new node as the list of peers shows it."""
+    return plan["variables"]["VAULT_CLUSTER_ADDR"].removeprefix("https://")
+
+
 def redirect(text: str, plan: HostPlan) -> str:
     """Return a text in which each URL of an old node's API is that of the new host."""
     names = "|".join(re.escape(_bracket(name)) for name in plan["old_names"])

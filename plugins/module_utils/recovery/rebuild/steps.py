@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from ..common import end_steps, prompts
-from ..engine.step import BaseStep, Interview, OnHosts, Tasks, Work
+from ..engine.step import BaseStep, Interview, OnHosts, Work
 from ..restore import escrow_steps, preflight_steps
 from . import certificate_steps, host_steps, namespace_steps, plan_steps, questions, takeover_steps
 
@@ -20,7 +20,7 @@ class Step(BaseStep):
     PLAN_RELEASE = Work(2, namespace_steps.plan)
     ASK_TO_INSTALL = Work(2, namespace_steps.check_consent, Interview(questions.list_for_release))
     ASK_PURPOSE = Work(2, plan_steps.note_purpose, Interview(questions.list_for_purpose))
-    ASK_TAKEOVER_KEYS = Work(2, need=Tasks(lambda _context: {}, lambda settings: settings.has_takeover_keys))
+    ASK_TAKEOVER_KEYS = Work(2, need=takeover_steps.KEYS)
     ASK_SERVER_SECRETS = Work(2, plan_steps.check_secrets, Interview(questions.list_for_secrets))
     ASK_SHARES_EARLY = Work(2, need=prompts.KEY_SHARES._replace(task="ask_key_shares"))
     COMBINE_EARLY = Work(2, escrow_steps.combine)
@@ -43,8 +43,4 @@ class Step(BaseStep):
         certificate_steps.note_replacement,
         OnHosts("Load the certificates of the cluster's PKI", certificate_steps.request_replacement),
     )
-    TAKE_OVER = Work(
-        6,
-        takeover_steps.note_takeover,
-        Tasks(takeover_steps.describe_takeover, lambda settings: bool(settings.takeover_result)),
-    )
+    TAKE_OVER = Work(6, takeover_steps.note_takeover, takeover_steps.TASKS)

@@ -77,14 +77,20 @@ def accept_hosts(settings: Settings, progress: RebuildRun, answers: Answers, hos
         raise _refuse(problems)
     reports = {get_host(answer): answer["report"] for answer in answers}
     progress.reports = {host.name: reports[host.name] for host in settings.hosts}
-    for host in settings.hosts:
+    return replace(settings, hosts=place_hosts(settings, progress, settings.hosts, hostvars))
+
+
+def place_hosts(
+    settings: Settings, progress: RebuildRun, blank: Sequence[Host], hostvars: Mapping[str, Any]
+) -> list[Host]:
+    """Return the blank hosts with their addresses and units, and plan the servers. Raises CustodesError."""
+    for host in blank:
         progress.addresses[host.name] = _choose_address(settings, progress, host, _list_names(host, hostvars))
     if len(set(progress.addresses.values())) < len(settings.hosts):
         listed = ", ".join(f"{host} has {address}" for host, address in progress.addresses.items())
         raise _refuse(f"Several hosts have the same address: {listed}. List each host once.")
     progress.plans = plan_servers(progress, is_seal_lost=False)
-    hosts = [_complete(host, progress.plans[host.name]) for host in settings.hosts]
-    return replace(settings, hosts=hosts)
+    return [_complete(host, progress.plans[host.name]) for host in blank]
 
 
 def plan_servers(progress: RebuildRun, *, is_seal_lost: bool) -> dict[str, HostPlan]:
@@ -113,8 +119,9 @@ def _iter_problems(answers: Answers) -> Iterator[str]:
     occupied = [f"on {host}, {one['evidence']}" for host, one in surveys.items() if one["state"] not in _BUILDABLE]
     if occupied:
         yield (
-            f"Only some hosts are blank: {'; '.join(occupied)}. If a node still has its data, use "
-            "recover-vault-quorum.yml. Otherwise, list only blank hosts, or only hosts with a running, empty server."
+            f"Only some hosts are blank: {'; '.join(occupied)}. If the other nodes have a leader, use "
+            "replace-vault-node.yml. If they only have their data, use recover-vault-quorum.yml. "
+            "Otherwise, list only blank hosts, or only hosts with a running, empty server."
         )
 
 

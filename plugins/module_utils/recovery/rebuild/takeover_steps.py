@@ -10,12 +10,18 @@ from typing import Any
 from ..common.backup_steps import PROTECT
 from ..engine.context import Context
 from ..engine.facts import Backups
+from ..engine.step import Tasks
 from ..restore.succession import describe_restore
 
 
 def describe_takeover(context: Context) -> dict[str, Any]:
     """Return the input of the tasks. From now on, ``latest`` means another snapshot than a resumed run needs."""
     context.state["taken_over_from"] = context.state["chosen"].get("name", "")
+    return describe_nodes(context)
+
+
+def describe_nodes(context: Context) -> dict[str, Any]:
+    """Return the input of the tasks."""
     run, settings = context.run, context.settings
     units = {host: known.get("unit", "") for host, known in run.host_settings.items()}
     nodes = {host: {"url": url, "service": units.get(host, "")} for url, host in run.hosts.items()}
@@ -40,3 +46,7 @@ def note_takeover(context: Context) -> None:
         {"backups": backups, "has_incomplete_takeover": bool(result["problem"])},
         snapshot=result["snapshot"],
     )
+
+
+KEYS = Tasks(lambda _context: {}, lambda settings: settings.has_takeover_keys)
+TASKS = Tasks(describe_takeover, lambda settings: bool(settings.takeover_result))

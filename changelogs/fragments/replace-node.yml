@@ -1,0 +1,6 @@
+---
+minor_changes:
+  - replace_vault_node - new playbook that builds the saved server on one blank host, joins it to the living cluster, removes the lost peer,
+    installs the agents, and updates the kit. Run ``protect_vault`` once to add it to an existing kit.
+bugfixes:
+  - assess_vault - after a change of the nodes, the fix for an outdated kit no longer names the kit's own inventory.

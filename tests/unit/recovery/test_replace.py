@@ -1,0 +1,181 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the replacement of a node with simulated hosts and a simulated cluster. tests/rebuild has real ones."""
+
+from dataclasses import replace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    RecoveryError,
+    VaultApiError,
+    VaultPermissionError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import survey as rebuild_survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import RebuildRun
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.replace import membership, survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from unit.recovery.test_rebuild import IP, SERVER, answer
+
+URLS = {"a": "http://192.0.2.1:8200", "b": "http://192.0.2.2:8200"}
+PLUGIN = {"kind": "large", "path": "/plugin", "sha256": "later", "size": 1, "machine": "x86_64"}
+
+
+class Cluster:
+    """The nodes a and b live, and c is lost. `changes` lists what a run has done."""
+
+    def __init__(self, directory):
+        self.directory, self.changes, self.shown = directory, [], []
+        self.peers = {"a": "a:8201", "b": "b:8201", "c": "c:8201"}
+        self.healthy, self.node_ids = {"a", "b"}, {"a": "a", "b": "b"}
+        self.new, self.state, self.id, self.version, self.today = "new", "blank", "prod", "2.0.1", SERVER
+        self.has_leader = self.may_remove = self.reaches_leader = True
+        self.applied, self.returning, self.takeover_problem, self.other_holder = 9, set(), "", None
+
+    def status(self, client, path):
+        is_leader = self.has_leader and client.connection.url == URLS["a"]
+        body = {"initialized": True, "sealed": False, "cluster_id": self.id, "version": self.version, "type": "awskms"}
+        body |= {"leader_address": URLS["a"], "raft_committed_index": 9, "raft_applied_index": self.applied}
+        return 200 if is_leader or "health" not in path else 429, body
+
+    def request(self, client, path, json):
+        if path.endswith("/configuration"):
+            servers = [{"node_id": name, "address": address, "voter": True} for name, address in self.peers.items()]
+            return {"config": {"servers": servers}}
+        if path.endswith("/state"):
+            servers = {name: {"healthy": name in self.healthy, "status": "voter"} for name in self.peers}
+            return {"healthy": False, "servers": servers}
+        if path.endswith("/remove-peer"):
+            if not self.may_remove:
+                raise VaultPermissionError("denied")
+            if not self.peers.pop(json["server_id"], None):
+                raise VaultApiError("no server id provided", 400)
+            self.changes.append(f"remove {json['server_id']}")
+        return self.status(client, path)[1]
+
+    def perform(self, operation):
+        step = operation["options"].get("step")
+        if step in ("install", "start"):
+            self.changes.append(step)
+            self.state = "building"
+        if step == "start":
+            self.peers[self.new] = f"{IP}:8201"
+            self.healthy |= {self.new, *self.returning}
+        lock = {"locked": True, "other_holder": self.other_holder, "path": "/lock"}
+        responses = [{"reachable": self.reaches_leader, "problem": "timeout"}]
+        return {"item": operation, "server": self.today, "responses": responses, "requests": [], "lock": lock, **lock}
+
+    def open(self, confirm, check):
+        hosts = [Host(name, URLS.get(name, "")) for name in (self.new, *URLS)]
+        store = {"type": "filesystem", "path": str(self.directory)}
+        settings = Settings(str(self.directory / "run"), "latest", hosts=hosts, store=store, auth={"token": "of-kit"})
+        settings = replace(settings, replaces_node=True, replace_confirm=confirm, redundancy_timeout=0)
+        result = {"problem": self.takeover_problem, "notes": [], "snapshot": "one.snap"}
+        settings = replace(settings, has_takeover_keys=True, takeover_result=result)
+        answers = []
+        for host in hosts:
+            state = self.state if host.name == self.new else "running"
+            answers.append(answer(host.name, state=state, has_data="start" in self.changes, resolved={self.new: []}))
+            answers.append({"item": {"host": host.name}, "host": {"server": {"node_id": self.node_ids.get(host.name)}}})
+        rebuild, kit = RebuildRun({"a": SERVER}), survey.Kit("prod", {}, has_second_site=False)
+        settings, progress = survey.accept_hosts(settings, kit, rebuild, answers, {self.new: {}})
+        context = opening.start(settings, Terminal(self.shown.append, print), check)
+        context.journal.put(rebuild)
+        context.journal.put(progress)
+        return context
+
+    def run(self, *confirm, typed=None, check=False):
+        """Return the error of a whole run, or ""."""
+        context, answers = self.open(list(confirm), check), []
+        replies = {"administrator": "hush-hush", "replace": typed}
+        while not (result := procedures.advance(context, 7, answers))["ended"]:
+            answers = list(map(self.perform, result["request"]["operations"]))
+            for question in result["request"].get("input", {}).get("questions", ()):
+                context.settings.typed[question["name"]] = replies.get(question["name"])
+        return result.get("msg", "")
+
+
+@pytest.fixture
+def cluster(tmp_path, monkeypatch):
+    simulated = Cluster(tmp_path)
+
+    def request(client, _method, path, json=None, **_options):
+        return simulated.request(client, path, json)
+
+    monkeypatch.setattr(VaultClient, "request", request)
+    monkeypatch.setattr(VaultClient, "status", lambda client, path, **_options: simulated.status(client, path))
+    monkeypatch.setattr(rebuild_survey, "resolve_name", lambda _name: [])
+    monkeypatch.setattr(membership, "SETTLE_SECONDS", 0)
+    return simulated
+
+
+def test_the_lost_peer_stays_until_the_new_node_votes(cluster):
+    assert cluster.run(typed="yes") == ""
+    assert cluster.changes == ["install", "start", "remove c"]
+    assert "tolerance: 1" in cluster.shown[-1]
+    (journal,) = cluster.directory.glob("run/journal-*.json")
+    assert "hush" not in journal.read_text()
+
+
+@pytest.mark.parametrize(("name", "address"), [("c", "c:8201"), ("new", f"{IP}:8201")])
+def test_an_empty_node_never_starts_with_the_id_or_the_address_of_a_voter(cluster, name, address):
+    cluster.new, cluster.peers["c"] = name, address
+    assert cluster.run("c") == ""
+    assert cluster.changes == ["install", "remove c", "start"]
+
+
+@pytest.mark.parametrize(
+    ("facts", "advice"),
+    [
+        ({"has_leader": False}, "recover-vault-quorum.yml"),
+        ({"id": "staging"}, "staging"),
+        ({"healthy": {"a", "b", "c"}}, "List all living nodes"),
+        ({"node_ids": {"a": "a", "b": "stranger"}}, "stranger"),
+        ({"new": "c", "node_ids": {"a": "a", "b": "c"}}, "another name"),
+        ({"peers": dict.fromkeys("abcd", "x:8201")}, "vault_replace_confirm=c,d"),
+        ({"peers": dict.fromkeys("ab", "x:8201")}, "vault_replace_confirm=new"),
+        ({"may_remove": False}, "remove-peer"),
+        ({"reaches_leader": False}, "timeout"),
+        ({"version": "2.1.0"}, "vault_binary"),
+        ({"today": {**SERVER, "entries": [*SERVER["entries"], PLUGIN]}}, "/plugin"),
+        ({"other_holder": {"id": "rival"}}, "rival"),
+    ],
+)
+def test_a_run_stops_before_its_first_change(cluster, facts, advice):
+    vars(cluster).update(facts)
+    assert advice in cluster.run("c")
+    assert cluster.changes == []
+
+
+def test_nothing_changes_without_consent_or_in_check_mode(cluster):
+    assert cluster.run(typed="no")
+    assert cluster.run()
+    assert cluster.run("c", check=True) == ""
+    assert cluster.changes == []
+
+
+@pytest.mark.parametrize("state", ["running", "has_data", "stopped"])
+def test_a_host_with_a_server_is_never_built(cluster, state):
+    cluster.state = state
+    with pytest.raises(RecoveryError, match="No host is blank"):
+        cluster.run("c")
+
+
+@pytest.mark.parametrize("facts", [{"returning": {"c"}}, {"applied": 8}])
+def test_the_peer_stays_if_it_returns_or_if_the_new_node_lacks_data(cluster, facts):
+    vars(cluster).update(facts)
+    assert cluster.run("c")
+    assert cluster.changes == ["install", "start"]
+
+
+@pytest.mark.parametrize("name", ["c", "new"])
+def test_a_voter_without_an_agent_fails_the_run_and_the_next_run_leaves_its_server_alone(cluster, name):
+    cluster.new, cluster.takeover_problem = name, "No agent."
+    assert "No agent." in cluster.run("c")
+    cluster.takeover_problem = ""
+    assert cluster.run("c") == ""
+    assert sorted(cluster.changes) == ["install", "remove c", "start"]
