@@ -139,7 +139,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "variations-sites-vault": lambda: _sites("weekly and not openbao"),
     "variations-molecule": lambda: _molecule("molecule-vault"),
     "rebuild": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_openbao.py"]],
-    "rebuild-vault": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_vault.py"]],
+    "rebuild-vault": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_vault.py", "tests/rebuild/test_packaged.py"]],
     "upgrade": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_upgrade.py"]],
     "controllers": lambda: [[*PYTEST, "--verbose", "tests/controllers"]],
     "other-servers": lambda: [[*PYTEST, "--verbose", "tests/compat/test_other_servers.py"]],

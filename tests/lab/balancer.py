@@ -15,6 +15,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from .vault import VaultNode
 
@@ -43,7 +44,8 @@ def balance_connections(nodes: Sequence[VaultNode], host: str = "127.0.0.1", por
 
     class Handler(socketserver.BaseRequestHandler):
         def handle(self):
-            with socket.create_connection(("127.0.0.1", next(turns).port)) as node, suppress(OSError):
+            target = urlsplit(next(turns).address)
+            with socket.create_connection((target.hostname, target.port)) as node, suppress(OSError):
                 peers = {node: self.request, self.request: node}
                 while True:
                     source = select.select(list(peers), [], [])[0][0]

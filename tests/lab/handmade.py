@@ -9,6 +9,7 @@ SERVICE = USER = "secrets"
 PROGRAM = "/opt/secrets/bin/vault"
 PLUGIN = "/opt/secrets/plugins/example"
 """Simulates a plugin: it is in the plugin directory, but not in the catalog."""
+PLUGIN_TEXT = "#!/bin/sh\n# A script can have a password.\nexit 1\n"
 UNIT = "/etc/systemd/system/secrets.service"
 CONFIG, ENVIRONMENT = "/etc/secrets/server.hcl", "/etc/secrets/server.env"
 CA, CERTIFICATE, KEY = (f"/etc/secrets/tls/{name}" for name in ("ca.crt", "node.crt", "node.key"))
@@ -93,5 +94,5 @@ def list_files(host, hosts, seal, environment, *, quick):
         f"{UNIT}.d/audit.conf": _DROP_IN,
         CONFIG: config + seal,
         ENVIRONMENT: "".join(f"{name}={value}\n" for name, value in environment.items()),
-        PLUGIN: "#!/bin/sh\nexit 1\n",
+        PLUGIN: PLUGIN_TEXT,
     }

@@ -190,7 +190,21 @@ class Hosts:
         """Remove the hosts, and keep their network. In an internal network, later hosts get other addresses."""
         self._end_sessions()
         while self.hosts:
-            podman("rm", "--force", "--time=0", "--volumes", self.hosts.pop().container)
+            self.delete(self.hosts[-1])
+
+    def delete(self, host: Host) -> None:
+        """Remove one host without a shutdown."""
+        podman("rm", "--force", "--time=0", "--volumes", host.container)
+        self.hosts.remove(host)
+
+    def reboot(self) -> None:
+        """Kill all hosts, and boot them with their disks and an empty /run."""
+        containers = [host.container for host in self.hosts]
+        for verb in ("kill", "wait", "start"):
+            podman(verb, *containers)
+        for host in self.hosts:
+            wait_ssh(host)
+            self.run(host.name, "mount", "--make-rshared", "/")
 
     def keep_gateway(self) -> None:
         """Start an idle container, because the address of the gateway exists only while the network has one."""

@@ -168,6 +168,10 @@ class Lab:
             return f"The servers' logs are in {self.directory}."
         return f"The servers' logs were removed. To keep those of another run: LAB_KEEP=1 {command}"
 
+    def on_stop(self, stop: Callable[[], None]) -> None:
+        """Stop a further server with the lab."""
+        self._stops.append(stop)
+
     def stop(self) -> None:
         """Stop all servers in reverse order, and remove the directory."""
         while self._stops:

@@ -8,6 +8,8 @@
     python -m lab.rebuild lose           # delete the hosts and the operator's home, and keep a copy of the kit
     python -m lab.rebuild lose-kms       # stop the KMS of Vault's seal permanently
     python -m lab.rebuild blank N        # replace the hosts with N blank ones, and write vault-kit/new-hosts
+    python -m lab.rebuild swap HOST NEW  # replace one host with a blank one, and write vault-kit/new-hosts
+    python -m lab.rebuild reboot
     python -m lab.rebuild certificates   # let the outside CA issue a certificate for each host
     python -m lab.rebuild reset          # return the store and the kit to the first loss, without hosts
     python -m lab.rebuild code           # replace the collection in the kit with that of this checkout
@@ -45,10 +47,15 @@ def _describe(world):
     return "\n".join(lines)
 
 
-def _run_on(world, where, script):
+def _select(world, where):
     hosts = [host for host in world.hosts if where == "all" or host.name.startswith(where)]
     if not hosts:
         raise LabError(f"No host's name begins with {where}.")
+    return hosts
+
+
+def _run_on(world, where, script):
+    hosts = _select(world, where)
     outputs = {host.name: world.run(host, 'sh -c "$1" 2>&1 || true', script) for host in hosts}
     return "\n".join(f"{name}: {line}" for name, output in outputs.items() for line in output.splitlines())
 
@@ -63,6 +70,8 @@ COMMANDS = {
     "lose": lambda world: world.lose(),
     "lose-kms": lambda world: world.lab.moto.stop(),
     "blank": lambda world, count: world.blank(int(count)),
+    "swap": lambda world, lost, name: world.swap(_select(world, lost)[0], name).address,
+    "reboot": lambda world: world.reboot(),
     "certificates": _issue_certificates,
     "reset": lambda world: world.reset(),
     "code": lambda world: copy_collection(world.kit / "collections" / COLLECTION),

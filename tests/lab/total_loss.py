@@ -34,6 +34,7 @@ _OPTIONAL_LOCK = ROOT / "roles/vault_snapshot/files/optional.lock"
 DOMAIN = "vault.test"
 NEW_HOSTS = "new-hosts"
 RECOVER = ("-i", NEW_HOSTS, "recover-vault.yml")
+REPLACE = ("-i", NEW_HOSTS, "replace-vault-node.yml")
 BESIDE_KIT = (NEW_HOSTS, "vault-recovery", "__pycache__")
 """Names in the kit's directory that are no part of the kit."""
 
@@ -66,6 +67,8 @@ class World:
         environment: that of the operator's shell. After a loss, it has nothing about Vault or the store.
     """
 
+    layout = handmade
+
     def __init__(self, lab, network, *, quick):
         self.lab, self._network, self._quick = lab, network, quick
         self.has_own_pki = server().product == "OpenBao"
@@ -78,10 +81,13 @@ class World:
         self._generation, self._saved_objects = 0, None
         self._saved_kit = lab.directory / "saved-kit"
         self._create_home(has_collection=True)
+        self._set_up_seal()
+
+    def _set_up_seal(self):
         if self.has_own_pki:
             self._seal, self.withheld = "", {"METRICS_LICENSE": secrets.token_hex(16)}
         else:
-            kms = lab.moto
+            kms = self.lab.moto
             self._seal = format_seal(
                 "awskms", {"region": kms.region, "endpoint": kms.endpoint, "kms_key_id": kms.key_id}
             )
@@ -101,13 +107,13 @@ class World:
         for host in self.hosts:
             self._write_files(host, self.list_server_files(host))
             self._write_certificate(host, *(file.read_text() for file in self.issue(host)))
-            self.run(host, f"install -D /mnt/program {handmade.PROGRAM}{handmade.SET_UP}")
-            self.run(host, f"systemctl start {handmade.SERVICE}")
+            self.run(host, f"install -D /mnt/program {self.layout.PROGRAM}{self.layout.SET_UP}")
+            self.run(host, f"systemctl start {self.layout.SERVICE}")
         self._initialize()
         if self.has_own_pki:
             self._move_to_own_pki()
         else:
-            self.write("sys/audit/main", type="file", options={"file_path": handmade.AUDIT_LOG})
+            self.write("sys/audit/main", type="file", options={"file_path": self.layout.AUDIT_LOG})
         self.write("sys/mounts/apps", type="kv")
         self.write("apps/first", value="first")
         wait_for("all nodes vote", lambda: len(self.list_voters()) == size, 180)
@@ -175,13 +181,46 @@ class World:
         self._generation += 1
         self._add_hosts(f"new{self._generation}", count, self.kit / NEW_HOSTS, [])
 
+    def swap(self, lost, name):
+        """Delete one host, and return a blank one. NEW_HOSTS lists that with the living nodes."""
+        self._network.delete(lost)
+        host = self._add_host(name, [])
+        self._write_inventory(self.kit / NEW_HOSTS)
+        return host
+
+    def reboot(self):
+        """Cut the power of all hosts, and wait until their servers have a leader again."""
+        self._network.reboot()
+        self._resume(self.hosts)
+
+    def restart(self, host):
+        self.run(host, f"systemctl restart {self.layout.SERVICE}")
+        self._resume([host])
+
+    def find_leader(self):
+        return next((host for host in self.hosts if self.ask(host, "sys/health", verify=False)["status"] == 200), None)
+
+    def _resume(self, hosts):
+        for host in hosts:
+            self._unseal(host)
+        wait_for("a leader", self.find_leader, 120)
+        for host in hosts:
+            self._wait(host, "apps/first", "value", verify=False)
+
     @property
     def answers(self):
         """The variables that answer each question of a recovery but that about the takeover."""
-        answers = {"vault_recovery_server_secrets": self.withheld}
+        answers = {"vault_recovery_server_secrets": {**self.withheld, handmade.PLUGIN: handmade.PLUGIN_TEXT}}
         if self.has_own_pki:
             answers |= {"vault_key_shares": self.shares, "vault_recovery_pki_token": self.pki_token}
         return answers
+
+    @property
+    def typed_secrets(self):
+        """The answers to the questions for the server's secrets."""
+        copy = self.lab.directory / "plugin"
+        copy.write_text(handmade.PLUGIN_TEXT)
+        return {**self.withheld, handmade.PLUGIN: str(copy)}
 
     def start(self, *arguments, cwd=None, **variables):
         """Start ansible-playbook without a terminal, by default in the kit."""
@@ -256,7 +295,8 @@ class World:
         self.environment = {
             **create_home(self.home, has_collection=has_collection),
             # ssh ignores HOME. This also turns off Ansible's compression, which only costs CPU time on local hosts.
-            "ANSIBLE_SSH_ARGS": f"-F {self.ssh_config}",
+            # Ansible shares a connection, as it does by default, only if its own arguments have ControlPersist.
+            "ANSIBLE_SSH_ARGS": f"-F {self.ssh_config} -o ControlPersist=60s",
             # This directory simulates the controller's package index.
             "PIP_NO_INDEX": "1",
             "PIP_FIND_LINKS": f"{wheels()} {wheels(_OPTIONAL_LOCK)}",
@@ -271,24 +311,32 @@ class World:
 
     def _add_hosts(self, prefix, count, inventory, options):
         for number in range(1, count + 1):
-            host = self._network.add(f"{prefix}-{number}.{DOMAIN}", [*options, _READ_CAPABILITY])
-            self.run(host, _STRIP)
-            with self.ssh_config.open("a") as config:
-                config.write(f"Host {host.name}\n  HostName {host.address}\n")
+            self._add_host(f"{prefix}-{number}.{DOMAIN}", options)
+        self._write_inventory(inventory)
+
+    def _add_host(self, name, options):
+        host = self._network.add(name, [*options, _READ_CAPABILITY])
+        self.run(host, _STRIP)
+        # A reinstalled host keeps its name.
+        config = self.ssh_config.read_text().replace(f"Host {name}\n", "Host lost\n")
+        self.ssh_config.write_text(f"{config}Host {name}\n  HostName {host.address}\n")
+        return host
+
+    def _write_inventory(self, inventory):
         inventory.write_text("[vault]\n" + "".join(f"{host.name}\n" for host in self.hosts))
 
     def _write_files(self, host, files):
         self.run(host, _WRITE, *(word for pair in files.items() for word in pair))
 
     def _write_certificate(self, host, certificate, key):
-        files = {handmade.CA: self.ca_file.read_text(), handmade.CERTIFICATE: certificate, handmade.KEY: key}
+        files = {self.layout.CA: self.ca_file.read_text(), self.layout.CERTIFICATE: certificate, self.layout.KEY: key}
         self._write_files(host, files)
 
-    def _wait(self, host, path, field):
+    def _wait(self, host, path, field, *, verify=True):
         try:
-            wait_for(f"{field} in {path} of {host.name}", lambda: self.ask(host, path).get(field), 120)
+            wait_for(f"{field} in {path} of {host.name}", lambda: self.ask(host, path, verify=verify).get(field), 120)
         except LabError as error:
-            raise LabError(f"{error}\n{self.run(host, f'journalctl -n 20 -u {handmade.SERVICE}')}") from None
+            raise LabError(f"{error}\n{self.run(host, f'journalctl -n 20 -u {self.layout.SERVICE}')}") from None
 
     def _initialize(self):
         kind = "recovery" if self._seal else "secret"
@@ -297,13 +345,17 @@ class World:
         self.token = keys["root_token"]
         self.shares = keys["recovery_keys_base64" if self._seal else "keys_base64"][:2]
         for host in self.hosts:
-            # A node accepts no share before it has joined the leader.
-            self._wait(host, "sys/seal-status", "initialized")
-            for share in () if self._seal else self.shares:
-                self.ask(host, "sys/unseal", {"key": share})
+            self._unseal(host)
             self._wait(host, "sys/leader", "leader_address")
         if self._quick:
             self.write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
+
+    def _unseal(self, host):
+        # A node accepts no share before it has joined the leader.
+        self._wait(host, "sys/seal-status", "initialized", verify=False)
+        if self.ask(host, "sys/seal-status", verify=False)["type"] == "shamir":
+            for share in self.shares:
+                self.ask(host, "sys/unseal", {"key": share}, verify=False)
 
     def _move_to_own_pki(self):
         self.write("sys/mounts/pki", type="pki", config={"max_lease_ttl": "8760h"})
@@ -316,7 +368,7 @@ class World:
         self.ca_file.write_text(f"{root['certificate']}\n")
         for host, answer in issued.items():
             self._write_certificate(host, answer["certificate"], answer["private_key"])
-            self.run(host, f"systemctl reload {handmade.SERVICE}")
+            self.run(host, f"systemctl reload {self.layout.SERVICE}")
             self._wait(host, "sys/leader", "leader_address")
 
 

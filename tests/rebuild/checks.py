@@ -7,13 +7,15 @@ import base64
 import gzip
 import re
 import time
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 
 import yaml
 from ansible.parsing.vault import VaultLib, VaultSecret
 from lab import handmade
+from lab.processes import wait_for
 from lab.sites import KIT_PASSWORD
 from lab.total_loss import BESIDE_KIT
+from lab.writer import MOUNT, Writer
 
 RPO = 10
 
@@ -77,7 +79,7 @@ def assert_serves(world, secret, *, verify):
     for host in world.hosts:
         assert world.ask(host, "custodes/data/canary", verify=verify)["status"] == 200
         assert world.ask(host, f"apps/{secret}", verify=verify)["value"] == secret
-    assert any(world.run(host, f"grep -ls apps/{secret} {handmade.AUDIT_LOG} || true") for host in world.hosts)
+    assert any(world.run(host, f"grep -ls apps/{secret} {world.layout.AUDIT_LOG} || true") for host in world.hosts)
 
 
 def assert_taken_over(world, earlier_snapshots):
@@ -87,8 +89,52 @@ def assert_taken_over(world, earlier_snapshots):
     assert set(inventory["vault"]["hosts"]) == {host.name for host in world.hosts}
 
 
+def assert_replicates(world, host):
+    """A standby without data would still forward a read, so this compares the indexes."""
+    world.write("apps/replicated", value=host.name)
+    committed = world.ask(world.find_leader(), "sys/leader")["raft_committed_index"]
+    wait_for(f"{host.name} has the write", lambda: world.ask(host, "sys/leader")["raft_applied_index"] >= committed)
+
+
+def assert_one_standby_restarts(world):
+    standby = next(host for host in world.hosts if host != world.find_leader())
+    world.restart(standby)
+    assert_replicates(world, standby)
+
+
+@contextmanager
+def losing_no_write(world, lost):
+    """Write to all nodes while one of them is replaced. The other servers must keep their processes."""
+    living = [host for host in world.hosts if host != lost]
+    script = f"systemctl show --property=InvocationID {world.layout.SERVICE}; cksum {world.layout.CONFIG}"
+    before = [world.run(host, script) for host in living]
+    world.write(f"sys/mounts/{MOUNT}", type="kv")
+    with Writer({host.name: host.address for host in world.hosts}, str(world.ca_file), world.token) as writer:
+        writer.wait_accepted([lost.name])
+        yield
+        writer.wait_accepted(host.name for host in living)
+    assert [world.run(host, script) for host in living] == before
+    # Only as the leader does the new node answer from its own data, and take the snapshots.
+    new = world.hosts[-1]
+    wait_for(f"{new.name} leads", lambda: _hand_over(world, new), 300)
+    assert writer.list_lost(world.ask(new, f"{writer.prefix}?list=true")["keys"]) == []
+
+
+def _hand_over(world, host):
+    leader = world.find_leader()
+    if leader not in (None, host):
+        # A node that lacks the last write cannot win the election.
+        (rival,) = set(world.hosts) - {leader, host}
+        world.run(rival, f"systemctl reset-failed; systemctl stop {world.layout.SERVICE}")
+        world.ask(leader, "apps/election", {"value": host.name})
+        world.run(leader, f"systemctl reset-failed; systemctl stop {world.layout.SERVICE}")
+        world.restart(rival)
+        world.restart(leader)
+    return leader == host
+
+
 def assert_forgotten(world, lost_hosts):
-    texts = [world.run(host, f"cat {handmade.CONFIG}") for host in world.hosts]
+    texts = [world.run(host, f"cat {world.layout.CONFIG}") for host in world.hosts]
     texts += [(world.kit / "inventory.yml").read_text(), *world.list_voters()]
     for lost in lost_hosts:
         assert [text for text in texts if lost.name in text or lost.address in text] == []

@@ -12,7 +12,7 @@ from lab.operator_shell import type_command
 from lab.playbook import TIMEOUT
 from lab.processes import wait_for
 from lab.sites import KIT_PASSWORD, check
-from lab.total_loss import RECOVER, start_world
+from lab.total_loss import RECOVER, REPLACE, start_world
 from rebuild import checks
 
 _WAIT_FOR_USER = f"timeout 5 sh -c 'until grep ^{handmade.USER}: /etc/passwd; do sleep 0.1; done' || true"
@@ -63,7 +63,7 @@ def recovered(world, lost):
         "Type takeover": "takeover",
         "token that may sign": world.pki_token,
         "key shares": " ".join(world.shares),
-        **world.withheld,
+        **world.typed_secrets,
     }
 
     def note_if_late(question):
@@ -110,6 +110,35 @@ def test_the_recovery_leaks_no_secret(world, recovered):
     assert checks.find_leaks(world, recovered.output) == []
 
 
+def test_one_node_restarts_alone(world, recovered):
+    checks.assert_one_standby_restarts(world)
+
+
+def test_the_hosts_serve_after_a_reboot(world, recovered):
+    world.reboot()
+    checks.assert_serves(world, "archived", verify=True)
+
+
+def test_one_command_replaces_a_reinstalled_host_under_a_writer(world, recovered):
+    lost, snapshots = world.hosts[1], world.list_snapshots()
+    answers = {
+        "Vault password": KIT_PASSWORD,
+        "Carry out this plan": "yes",
+        "Enter a token": world.token,
+        "Enter the key shares": " ".join(world.shares),
+        **world.typed_secrets,
+    }
+    with checks.losing_no_write(world, lost):
+        new = world.swap(lost, lost.name)
+        command = shlex.join(["ansible-playbook", *REPLACE])
+        typed = check(type_command(command, world.kit, world.environment, answers))
+        checks.assert_serves(world, "first", verify=True)
+        checks.assert_taken_over(world, snapshots)
+    assert checks.find_leaks(world, typed.output) == []
+    world.reboot()
+    checks.assert_replicates(world, new)
+
+
 def test_the_updated_kit_recovers_a_later_write_although_the_installation_is_killed(world, recovered):
     checks.back_up(world)
     checks.write_after_last_snapshot(world, "later")
@@ -126,6 +155,7 @@ def test_the_updated_kit_recovers_a_later_write_although_the_installation_is_kil
     assert not world.ask(host, "sys/seal-status", verify=False).get("initialized")
     resumed = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
 
+    world.reboot()
     checks.assert_serves(world, "archived", verify=True)
     checks.assert_serves(world, "later", verify=True)
     checks.assert_taken_over(world, snapshots)

@@ -60,6 +60,11 @@ def test_the_recovery_and_the_certificates_leak_no_secret(world, recovered, cert
     assert checks.find_leaks(world, recovered.output + certified.output) == []
 
 
+def test_the_hosts_serve_after_a_reboot(world, certified):
+    world.reboot()
+    checks.assert_serves(world, "first", verify=True)
+
+
 @pytest.fixture(scope="module")
 def rehearsed(world, certified):
     """Lose the hosts and the KMS. Without a terminal and without vault_recovery_takeover, the run is a rehearsal."""
@@ -74,6 +79,7 @@ def rehearsed(world, certified):
 
 
 def test_the_updated_kit_recovers_a_later_write_without_the_kms(world, rehearsed):
+    world.reboot()
     checks.assert_serves(world, "later", verify=False)
     assert world.ask(world.hosts[0], "sys/seal-status", verify=False)["type"] == "shamir"
     assert checks.find_leaks(world, rehearsed.output) == []
