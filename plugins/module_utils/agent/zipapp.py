@@ -72,6 +72,8 @@ for path, text in json.load(sys.stdin).items():
 json.dump(compiled, sys.stdout)
 """
 _COMPILE_SECONDS = 60
+_RELATIVE_IMPORT = re.compile(r"from (\.+)([\w.]*) import (\((?:#.*\n|[^)#])*\)|.*)")
+"""Fits the formatted code of this package. Parsing all of it would take a second in each installation."""
 _PART_BYTES = 190_000
 
 
@@ -117,13 +119,11 @@ def _list_parents(path: str) -> Iterator[str]:
 def _find_imports(code: bytes, package: tuple[str, ...]) -> set[tuple[str, ...]]:
     """Return a file's relative imports, including those inside functions. Some of the names may not be modules."""
     imports: set[tuple[str, ...]] = set()
-    for node in _walk_statements(ast.parse(code)):
-        if isinstance(node, ast.ImportFrom) and node.level:
-            base = package[: len(package) - node.level + 1] + tuple(
-                (node.module or "").split(".") if node.module else ()
-            )
-            imports.add(base)
-            imports.update((*base, alias.name) for alias in node.names)
+    for dots, module, names in _RELATIVE_IMPORT.findall(code.decode()):
+        parent = package[: len(package) - len(dots) + 1]
+        base = (*parent, *module.split(".")) if module else parent
+        imports.add(base)
+        imports.update((*base, name) for name in re.findall(r"#.*|\bas \w+|(\w+)", names) if name)
     return imports - {()}
 
 

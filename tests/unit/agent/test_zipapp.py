@@ -108,7 +108,7 @@ def test_imports_in_functions_are_included_and_non_modules_are_ignored() -> None
         "agent/cli.py": b"from . import config\ndef run():\n    from ..deep.er.code import thing\n",
         "agent/config.py": b"import os\nfrom ..files import FileError\n",
         "files.py": b"",
-        "deep/er/code.py": b"from .. import other\nfrom ...unknown import nothing\n",
+        "deep/er/code.py": b"from .. import (  # a (comment)\n other as x,\n)\nfrom ...unknown import nothing\n",
         "deep/er/__init__.py": b"# real\n",
         "deep/other.py": b"",
         "unused.py": b"",
