@@ -67,7 +67,7 @@ logs: setup ## the log pipeline with real OpenSearch, Elasticsearch and S3, a si
 sites: setup ## failover and failback between two sites of three hosts with systemd, on OpenBao and on Vault side by side, which takes root or sudo
 	@$(LAYERS) --parallel sites sites-vault
 
-rebuild: setup ## lose all machines twice, and recover onto blank hosts, on OpenBao and on Vault side by side, which takes root or sudo
+rebuild: setup ## recover onto blank hosts, reboot them and replace one, on OpenBao and on Vault side by side, which takes root or sudo
 	@$(LAYERS) --parallel rebuild rebuild-vault
 
 upgrade: setup ## the built artifact upgrades a cluster of the previous release, and recovers it onto blank hosts, which takes root or sudo

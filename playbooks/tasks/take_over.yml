@@ -5,7 +5,8 @@
 # Input: __vault_takeover, with the same value on all hosts.
 #   nodes  For each host, the `url` of its API, and optionally its systemd unit as `service`.
 #   ca_cert, tls_server_name, resolve  Options with which the controller reaches the nodes now. Default: vault_recovery_ca_cert and so on.
-#   kubernetes, urls, note  For pods, which have no `nodes`: their StatefulSet, their addresses, and the note of the restore.
+#   kubernetes, urls  For pods, which have no `nodes`: their StatefulSet and their addresses.
+#   note  The note of the restore, unless the hosts have it.
 #   kit_password  Needed only if the kit does not know its password.
 #   store_credentials, kit_store_credentials  Other keys of the first store: that of the agents, and one that only reads.
 #   only_follows  For a new CA: install no agent, and change nothing unless the nodes have agents and are those of the kit.

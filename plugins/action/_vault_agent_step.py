@@ -154,6 +154,8 @@ class ActionModule(Action):
     def _build_job(self, granted: Mapping[str, Any]) -> Job:
         plan = self._plan
         job: Job = {"python": self._package_settings.python, "files": plan.files}
+        if plan.restore_note:
+            job["restore_note"] = plan.restore_note
         if plan.site_record:
             job["site_record"] = plan.site_record
         if plan.restore_test:

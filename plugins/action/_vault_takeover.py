@@ -104,6 +104,8 @@ class ActionModule(Action):
         variables = work.kit["variables"]
         login = variables.get(LOGINS[SPARE]) or variables[LOGINS[RECOVERY]]
         add_packages(work.hosts, run)
+        for plan in work.hosts.values():
+            plan.restore_note = request.get("note")
         return {
             "changed": updated["changed"],
             "hosts": {name: to_plain(asdict(plan)) for name, plan in work.hosts.items()},

@@ -10,7 +10,6 @@ import re
 import shlex
 import time
 from collections.abc import Mapping
-from functools import partial
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
@@ -122,9 +121,8 @@ class ActionModule(hidden_command.ActionModule):
             result = self._execute_module("custodes.security_dr._vault_server_host", arguments, task_vars=task_vars)
             return {name: value for name, value in result.items() if name != "invocation"}
 
-        lock = partial(self.perform, "lock", host=host, task_vars=task_vars)
         name, loader = self._task.delegate_to, self._task.get_loader()
-        return RebuildHost(name, task_vars, self._connection, loader, call, lock).perform(options)
+        return RebuildHost(name, task_vars, self._connection, loader, call, host["lock_path"]).perform(options)
 
     def _check_stop(self, command: str) -> str:
         """Return why the stop command cannot work, without running it. Of another command, only the login is known."""

@@ -55,8 +55,10 @@ changes:
   sample: [user vault, /etc/vault.d]
 """
 
+from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
     blank_host,
@@ -65,6 +67,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
     server_upload,
     tls_files,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.lock import lock_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_install import Installer
 
@@ -106,7 +109,17 @@ def main() -> None:
         return {"survey": found, "origin_responses": query_nodes(job["origin_urls"], None, _ORIGIN_SECONDS)}
 
     def install() -> Result:
-        blank_host.install(installer, job, job["recovery_id"], job["uploads"])
+        data_path = Path(job["server"]["data_path"])
+        lock = lock_node(job["lock_path"], job["holder"], job["force_unlock"], data_path, writes=True)
+        try:
+            return {"lock": lock} if lock["other_holder"] else {"lock": lock, **build()}
+        except CustodesError as error:
+            # The playbook must know the lock to release it.
+            error.fields = {"lock": lock}
+            raise
+
+    def build() -> Result:
+        blank_host.install(installer, job, job["holder"]["id"], job["uploads"])
         requests = []
         if key := job["key"]:
             files = blank_host.locate_tls(job["server"], job["join_ca_file"])

@@ -33,18 +33,18 @@ Result = dict[str, Any]
 
 @dataclass(frozen=True, repr=False)
 class RebuildHost:
-    """One host. `call` runs a step of the module _vault_server_host, and `lock` performs the operation ``lock``."""
+    """One host. `call` runs a step of the module _vault_server_host."""
 
     name: str
     task_vars: Mapping[str, Any]
     connection: Any
     loader: DataLoader
     call: Callable[[str, Mapping[str, Any]], Result]
-    lock: Callable[[Result], Result]
+    lock_path: str
 
     def perform(self, options: Mapping[str, Any]) -> Result:
         """Return the result of the operation. Raises AnsibleError."""
-        steps = {
+        steps: dict[str, Callable[[Result], Result]] = {
             "survey": self._survey,
             "install": self._install,
             "start": self._start,
@@ -94,19 +94,8 @@ class RebuildHost:
     def _install(self, options: Result) -> Result:
         plan = options["plan"]
         job = {**plan, **fill_secrets(plan, self._read_secrets(plan), options["secret_files"]), "key": options["key"]}
-        lock = self.lock(options["lock"])
-        if lock.get("failed"):
-            return lock
-        if lock["other_holder"]:
-            return {"lock": lock}
-        try:
-            with uploaded(self.connection, self.name, options["files"]) as uploads:
-                result = self.call(
-                    "install", {**job, "uploads": uploads, "recovery_id": options["lock"]["holder"]["id"]}
-                )
-        except AnsibleError as error:
-            result = {"failed": True, "msg": str(error)}
-        return {**result, "lock": lock}
+        with uploaded(self.connection, self.name, options["files"]) as uploads:
+            return self.call("install", {**job, **options["lock"], "lock_path": self.lock_path, "uploads": uploads})
 
     def _start(self, options: Result) -> Result:
         plan, chain = options["plan"], options["chain"]

@@ -104,6 +104,7 @@ def test_the_servers_are_the_saved_ones_at_new_addresses(world, lost, recovered)
 
 def test_the_backups_run_and_the_kit_names_the_new_hosts(world, lost, recovered):
     checks.assert_taken_over(world, lost.snapshots)
+    assert all(world.run(host, "cat /etc/custodes/restored.json") for host in world.hosts)
 
 
 def test_the_recovery_leaks_no_secret(world, recovered):

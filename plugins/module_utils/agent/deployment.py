@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import os
 import shutil
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 
+from ..backup.restore_note import RestoreNote, write_note
 from ..base.errors import ServiceError
 from ..base.install import build_diff
 from ..base.paths import set_up_directory
@@ -57,6 +59,8 @@ class Deployment:
     def install(self, job: Job) -> None:
         """Do the job. Raises ServiceError and FileError."""
         self.check(job)
+        if "restore_note" in job and not self.check_mode:
+            write_note(RestoreNote(**job["restore_note"], restored_at=int(time.time())))
         if "wheels" in job:
             names = environment.install_wheels(job["wheels"], job["python"], self._run_program)
             self.changes += [f"package {name}" for name in names]

@@ -56,6 +56,7 @@ class Job(TypedDict, total=False):
         wheels: path of a ZIP file with the missing packages.
         files: the content of public files, by their path.
         site_record: the fields of the site record, for a host that has none.
+        restore_note: the fields of a `RestoreNote` without its time, which the first snapshot needs.
         runs_test: run the restore test after a change of it.
     """
 
@@ -65,6 +66,7 @@ class Job(TypedDict, total=False):
     site_record: SiteRecord
     snapshot: SnapshotJob
     restore_test: RestoreTestJob
+    restore_note: dict[str, Any]
     runs_test: bool
 
 

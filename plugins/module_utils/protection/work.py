@@ -72,6 +72,7 @@ class HostPlan:
         files: the content of public files, by their path.
         is_requested: take a snapshot even if the agent does not change.
         site_record: the record of a host that deploy_vault has not deployed.
+        restore_note: see `Job`.
         inspects_standby: report the staged snapshots, for the assessment.
         proves_log: prove the archive of the Raft log, if this host ships it.
         program_from: the option ``kubernetes`` of the pods whose program the restore test gets, or None.
@@ -82,6 +83,7 @@ class HostPlan:
     files: dict[str, str] = field(default_factory=dict)
     is_requested: bool = False
     site_record: SiteRecord | None = None
+    restore_note: Options | None = None
     inspects_standby: bool = False
     proves_log: bool = False
     program_from: Options | None = None

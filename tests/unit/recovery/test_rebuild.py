@@ -199,6 +199,17 @@ def test_a_run_that_was_killed_in_the_takeover_resumes_with_its_snapshot(start):
     assert start(answer(state="building")).settings.snapshot == "one.snap"
 
 
+@pytest.mark.parametrize(("is_incomplete", "step"), [(False, "wait_redundant"), (True, "leave_note")])
+def test_built_hosts_get_the_note_of_the_restore_even_without_their_agents(start, is_incomplete, step):
+    context = start(answer(), takeover=True)
+    advance(context)
+    context.run.done.append("postcheck")
+    assert procedures.RECOVERY.decide(context).code == "take_over"
+    context.run.done.append("take_over")
+    context.state["has_incomplete_takeover"] = is_incomplete
+    assert procedures.RECOVERY.decide(context).code == step
+
+
 OLD, NEW, TYPED = ({"access_key": name, "secret_key": name} for name in ("old", "new", "typed"))
 
 

@@ -15,6 +15,7 @@ from ..restore.progress import RestoreRun
 from ..restore.steps import Step as RestoreStep
 from .progress import NamespaceRun, RebuildRun
 from .steps import Step
+from .takeover_steps import has_built_hosts
 
 
 def decide(context: Context) -> BaseStep | None:
@@ -23,6 +24,9 @@ def decide(context: Context) -> BaseStep | None:
     if step is RestoreStep.INSPECT:
         steps = _before_pods(context) if context.journal.get(NamespaceRun).kit else _before_restore(context)
         return next(skip_passed(steps, context.run.done), step)
+    if step is RestoreStep.CHECK_BACKUPS and _moves_backups(context) and has_built_hosts(context):
+        # The takeover brings the note of the restore, which saves a module on each host.
+        step = RestoreStep.WAIT_REDUNDANT
     if step is RestoreStep.WAIT_REDUNDANT:
         # Autopilot makes the nodes voters meanwhile.
         return next(skip_passed(_after_restore(context), context.run.done), step)
@@ -86,6 +90,8 @@ def _after_restore(context: Context) -> Iterator[Step]:
         yield Step.REPLACE_CERTIFICATES
     if _moves_backups(context):
         yield Step.TAKE_OVER
+        if context.state.get("has_incomplete_takeover") and has_built_hosts(context):
+            yield Step.LEAVE_NOTE
 
 
 def _moves_backups(context: Context) -> bool:

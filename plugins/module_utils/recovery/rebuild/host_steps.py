@@ -63,7 +63,8 @@ def accept_install(context: Context) -> dict[str, list[str]]:
         context.run.preparations.append(
             f"This run has begun to build servers on {begun}. The same command in the same directory continues there."
         )
-    lock_steps.lock(context, {})
+    if locks:
+        lock_steps.lock(context, {})
     if problems := list_problems(context.answers):
         raise RecoveryError(f"Cannot install the servers. {problems}")
     context.record("Install the servers", hosts=list(answers))

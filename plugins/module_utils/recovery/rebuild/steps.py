@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..common import end_steps, prompts
 from ..engine.step import BaseStep, Interview, OnHosts, Work
-from ..restore import escrow_steps, preflight_steps
+from ..restore import escrow_steps, preflight_steps, succession
 from . import certificate_steps, host_steps, namespace_steps, plan_steps, questions, takeover_steps
 
 
@@ -44,3 +44,4 @@ class Step(BaseStep):
         OnHosts("Load the certificates of the cluster's PKI", certificate_steps.request_replacement),
     )
     TAKE_OVER = Work(6, takeover_steps.note_takeover, takeover_steps.TASKS)
+    LEAVE_NOTE = Work(6, need=OnHosts("Note the restore for later agents", succession.request_backups))

@@ -12,12 +12,21 @@ from ..engine.context import Context
 from ..engine.facts import Backups
 from ..engine.step import Tasks
 from ..restore.succession import describe_restore
+from .progress import RebuildRun
 
 
 def describe_takeover(context: Context) -> dict[str, Any]:
     """Return the input of the tasks. From now on, ``latest`` means another snapshot than a resumed run needs."""
     context.state["taken_over_from"] = context.state["chosen"].get("name", "")
-    return describe_nodes(context)
+    request = describe_nodes(context)
+    if context.run.kubernetes or has_built_hosts(context):
+        request["note"] = describe_restore(context)
+    return request
+
+
+def has_built_hosts(context: Context) -> bool:
+    """Return whether this run has installed the servers. Their hosts then have no agent that could be checked."""
+    return context.journal.get(RebuildRun).installs
 
 
 def describe_nodes(context: Context) -> dict[str, Any]:
@@ -27,7 +36,7 @@ def describe_nodes(context: Context) -> dict[str, Any]:
     nodes = {host: {"url": url, "service": units.get(host, "")} for url, host in run.hosts.items()}
     request = {"nodes": nodes, "ca_cert": settings.ca_cert, "tls_server_name": settings.tls_server_name}
     if run.kubernetes:
-        return {**request, "kubernetes": run.kubernetes, "urls": run.nodes, "note": describe_restore(context)}
+        return {**request, "kubernetes": run.kubernetes, "urls": run.nodes}
     return request
 
 
