@@ -12,7 +12,7 @@ from types import SimpleNamespace
 from .balancer import balance_connections
 from .estate import format_seal
 from .pki import Authority
-from .total_loss import World
+from .total_loss import NO_MIRROR, World
 from .vault import VaultCluster
 
 TOKEN_FILE, PID_FILE = "/run/vault-seal/token.env", "/run/vault/vault.pid"
@@ -29,7 +29,7 @@ useradd --system --user-group --shell /bin/false vault
 mkdir /opt/vault/data /var/log/vault
 chown -R vault:vault /etc/vault.d /opt/vault /var/log/vault
 chmod -R go= /opt/vault/tls /run/vault-seal
-cat /usr/local/share/ca-certificates/seal.crt >> /etc/ssl/certs/ca-certificates.crt
+update-ca-certificates
 systemd-tmpfiles --create vault.conf
 systemctl enable --quiet vault
 """,
@@ -86,6 +86,8 @@ class PackagedWorld(World):
     """`balancer` is the api_addr of the first hosts."""
 
     layout = LAYOUT
+    # update-ca-certificates needs openssl.
+    _strip = NO_MIRROR
 
     def _set_up_seal(self):
         self._servers, self.balancer = ExitStack(), ""

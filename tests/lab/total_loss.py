@@ -41,7 +41,7 @@ BESIDE_KIT = (NEW_HOSTS, "vault-recovery", "__pycache__")
 _LARGE_BYTES = 16 << 20
 _READ_CAPABILITY = "--cap-add=DAC_READ_SEARCH"
 """Unlike a machine, a container cannot give this to the service that archives the Raft log."""
-_STRIP = "rm -f /usr/bin/openssl /etc/apt/sources.list /etc/apt/sources.list.d/*"
+NO_MIRROR = "rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*"
 _WRITE = 'while [ $# -gt 0 ]; do mkdir -p "${1%/*}"; printf %s "$2" > "$1"; shift 2; done'
 _SSH_CONFIG = """\
 User {user}
@@ -68,6 +68,7 @@ class World:
     """
 
     layout = handmade
+    _strip = f"{NO_MIRROR} /usr/bin/openssl"
 
     def __init__(self, lab, network, *, quick):
         self.lab, self._network, self._quick = lab, network, quick
@@ -316,7 +317,7 @@ class World:
 
     def _add_host(self, name, options):
         host = self._network.add(name, [*options, _READ_CAPABILITY])
-        self.run(host, _STRIP)
+        self.run(host, self._strip)
         # A reinstalled host keeps its name.
         config = self.ssh_config.read_text().replace(f"Host {name}\n", "Host lost\n")
         self.ssh_config.write_text(f"{config}Host {name}\n  HostName {host.address}\n")
