@@ -125,8 +125,7 @@ nodes_problem:
 missed_restore:
   description:
     - Whether a node failed to load the restored keys. A race condition in Vault can cause this. If V(true), restart
-      Vault on that node. If the restored cluster is less than a day old, restart all nodes simultaneously instead,
-      because a node that restarts alone can lose its connection to the cluster.
+      Vault on all nodes simultaneously, because the running nodes may still use their old Raft TLS keys.
   returned: changed, not in check mode
   type: bool
   sample: false

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 import yaml
 from integration.run_ansible import Ansible, task
+from lab import Lab
 from lab.binaries import OPENBAO, VAULT, Program, binary, identify
 from lab.kubernetes import Kubernetes
 from lab.playbook import ROOT, Finished, Playbook
@@ -27,15 +28,15 @@ CANARY = "secret/dr/canary"
 class Site:
     """The pods, and an operator's machine with the variables of the guide."""
 
-    def __init__(self, cluster: Kubernetes, namespace: str, directory: Path, program: Program, *, shamir: bool) -> None:
-        self.pods = VaultPods(cluster, namespace, directory, identify(binary(program)), shamir=shamir)
+    def __init__(self, cluster: Kubernetes, namespace: str, directory: Path, program: Program, **seal: Any) -> None:
+        self.pods = VaultPods(cluster, namespace, directory, identify(binary(program)), **seal)
         self.directory = directory
         kubeconfig = cluster.write_kubeconfig(namespace, cluster.create_account(namespace, "operator", [ROLE]))
         self.env = {**cluster.environment, "KUBECONFIG": str(kubeconfig)}
         self.connection = {"kubernetes": {"namespace": namespace}, "ca_cert": str(self.pods.ca_file)}
 
-    def deploy(self) -> None:
-        self.pods.install()
+    def deploy(self, **options: str) -> None:
+        self.pods.install(**options)
         self.pods.initialize()
         self.pods.vault("secrets", "enable", "-path=secret", "kv")
         self.write("before the snapshot")
@@ -145,6 +146,46 @@ def test_recovers_from_a_total_loss_and_then_from_a_lost_quorum(
     assert site.read() == {"before the loss of the quorum"}
     assert pods.kubectl("exec", "vault-1", "--", "sh", "-c", "ls /vault/data/custodes-backup-*/vault.db")
     assert pods.kubectl("get", "leases", "--output=name") == ""
+
+
+def assert_standby_restarts_alone(site: Site) -> None:
+    """A standby is ready and forwards reads even if it gets no data, so only its Raft index counts."""
+    pods = site.pods
+    leader = next(pod for pod in PODS if pods.status(pod).get("is_self"))
+    standby = next(pod for pod in PODS if pod != leader)
+    pods.restart(standby)
+    pods.vault("write", CANARY, "value=after the restart", pod=leader)
+    index = pods.status(leader)["raft_applied_index"]
+    wait_for(f"{standby} has the write", lambda: pods.status(standby).get("raft_applied_index", 0) >= index, 90)
+
+
+def test_standby_restarts_alone_after_a_recovery_with_a_cluster_name(
+    kubernetes: Kubernetes, namespace: str, tmp_path: Path
+) -> None:
+    """The KMS is simulated."""
+    with Lab(address=kubernetes.node.host_address) as lab:
+        site = Site(kubernetes, namespace, tmp_path, VAULT, kms=lab.moto)
+        site.deploy(cluster_name="prod")
+        site.run("snapshot_vault")
+        site.pods.uninstall()
+        site.pods.install(cluster_name="prod")
+        assert site.run("recover_vault").record["redundant"] is True
+        assert_standby_restarts_alone(site)
+
+
+def test_ordered_shamir_pods_restart_after_a_restore_in_place(
+    kubernetes: Kubernetes, namespace: str, tmp_path: Path
+) -> None:
+    site = Site(kubernetes, namespace, tmp_path, OPENBAO, shamir=True)
+    site.deploy(policy="OrderedReady", cluster_name="prod")
+    site.run("snapshot_vault")
+    before = site.uids()
+    finished = site.run(
+        "recover_vault", vault_recovery_confirm="prod", vault_recovery_target_token=site.pods.root_token
+    )
+    assert finished.record["redundant"] is True
+    assert not site.uids() & before
+    assert_standby_restarts_alone(site)
 
 
 def test_restarts_and_unseals_and_stops_at_a_pod_that_stays_sealed(

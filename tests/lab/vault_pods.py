@@ -85,9 +85,10 @@ class VaultPods:
         """Run kubectl in the namespace."""
         return self.kubernetes.kubectl(f"--namespace={self.namespace}", *arguments, stdin=stdin)
 
-    def install(self, policy: str = "Parallel") -> None:
+    def install(self, policy: str = "Parallel", cluster_name: str = "") -> None:
         """Install the release with new volumes, and wait until the pods that Kubernetes starts respond."""
-        values = json.dumps({**self._values, "podManagementPolicy": policy, "retryJoin": self.retry_join})
+        options = {"podManagementPolicy": policy, "retryJoin": self.retry_join, "clusterName": cluster_name}
+        values = json.dumps({**self._values, **options})
         self.kubernetes.create_volumes(len(PODS))
         self.kubernetes.helm("install", "vault", str(CHART), "-n", self.namespace, "--values=-", stdin=values)
         self.wait_running(*(PODS if policy == "Parallel" else PODS[:1]))
@@ -115,6 +116,12 @@ class VaultPods:
             _wait_for(f"{pod} has joined", lambda: self.status(pod).get("initialized", False), 120)
             for key in self.keys:
                 self.vault("write", "sys/unseal", "key=-", pod=pod, stdin=key)
+
+    def restart(self, pod: str) -> None:
+        """Delete a pod, wait until it runs again with its volume, and unseal it."""
+        self.kubectl("delete", f"pod/{pod}")
+        self.wait_running(pod)
+        self._unseal(pod)
 
     def lose(self, *pods: str) -> None:
         """Delete pods with their volumes. Kubernetes recreates them, and they are pending until there are volumes."""

@@ -30,6 +30,9 @@ from unit.recovery.journals import finish, make_journal
 EMPTY, JOINED, DOWN = Node(up=True, empty=True), Node(up=True), Node(up=False)
 PREFLIGHT = "choose inspect lock plan check_risks"
 VERIFY = "join read_canaries postcheck check_backups wait_redundant finish"
+RESTART = "stop_all restart"
+SHAMIR = {"seal_type": "shamir"}
+IN_PLACE = {"action": "replace", "replaced_cluster_id": "old"}
 GENERATED_NAME = {"temporary_cluster_name": "vault-cluster-0a1b2c3d"}
 MISSED_KEYS = NeedsRestart("MISSED_KEYS")
 NO_HOSTS = {"controls": False}
@@ -66,16 +69,16 @@ def walk(changes, cluster, faults=()):
     [
         ({}, [EMPTY] * 3, f"{PREFLIGHT} stop_others initialize restore restart {VERIFY}"),
         (NO_HOSTS, [], f"{PREFLIGHT} initialize restore {VERIFY}"),
-        ({"action": "continue"}, [JOINED] * 3, f"{PREFLIGHT} initialize restore {VERIFY}"),
+        ({"action": "continue"}, [JOINED] * 3, f"{PREFLIGHT} initialize restore {RESTART} {VERIFY}"),
         (
             {"action": "continue", "stopped": ["b", "c"]},
             [JOINED, DOWN, DOWN],
             f"{PREFLIGHT} initialize restore restart {VERIFY}",
         ),
-        ({"action": "replace"}, [JOINED, EMPTY, EMPTY], f"{PREFLIGHT} safety_snapshot restore {VERIFY}"),
-        ({"action": "verify", "restore": "done"}, [JOINED, EMPTY, EMPTY], f"{PREFLIGHT} {VERIFY}"),
+        ({"action": "replace"}, [JOINED, EMPTY, EMPTY], f"{PREFLIGHT} safety_snapshot restore {RESTART} {VERIFY}"),
+        ({"action": "verify", "restore": "done"}, [JOINED, EMPTY, EMPTY], f"{PREFLIGHT} {RESTART} {VERIFY}"),
         (
-            {"action": "verify", "restore": "done"},
+            {"action": "verify", "restore": "done", "restarted": True},
             [DOWN, JOINED, JOINED],
             f"choose inspect lock start_down inspect_again plan check_risks {VERIFY}",
         ),
@@ -88,7 +91,7 @@ def walk(changes, cluster, faults=()):
             f"ask_age_key choose inspect lock plan ask_key_shares query_origin check_risks initialize restore {VERIFY}",
         ),
         (
-            {"action": "verify", "fault": MISSED_KEYS, "dynamic_canaries": ["db"]},
+            {"action": "verify", "restarted": True, "fault": MISSED_KEYS, "dynamic_canaries": ["db"]},
             [JOINED] * 3,
             f"{PREFLIGHT} repair join_again read_again issue_credentials postcheck check_backups wait_redundant finish",
         ),
@@ -101,12 +104,12 @@ def test_steps_of_a_run(changes, nodes, expected):
 @pytest.mark.parametrize(
     ("changes", "expected"),
     [
-        ({}, f"initialize gather_pods restore {VERIFY}"),
+        ({}, f"initialize gather_pods restore restart {VERIFY}"),
         ({"standby_reads": True}, f"initialize gather_pods restore restart {VERIFY}"),
         ({"seal_type": "shamir"}, f"initialize restore join_pods {VERIFY}"),
-        ({"action": "continue", "absent_pods": []}, f"initialize gather_pods restore {VERIFY}"),
-        ({"action": "continue", "absent_pods": [], "unchecked_pods": []}, f"initialize restore {VERIFY}"),
-        ({"action": "replace"}, f"gather_pods safety_snapshot restore {VERIFY}"),
+        ({"action": "continue", "absent_pods": []}, f"initialize gather_pods restore restart {VERIFY}"),
+        ({"action": "continue", "absent_pods": [], "unchecked_pods": []}, f"initialize restore restart {VERIFY}"),
+        ({"action": "replace"}, f"gather_pods safety_snapshot restore restart {VERIFY}"),
         ({"action": "verify", "unchecked_pods": [], "standby_reads": True}, f"restart join_pods {VERIFY}"),
         ({"action": "verify", "absent_pods": [], "seal_type": "shamir"}, f"join_pods {VERIFY}"),
         ({"check_mode": True}, "discard"),
@@ -177,7 +180,15 @@ def test_only_an_interrupted_recovery_starts_nodes(changes, expected):
 @pytest.mark.parametrize(
     ("changes", "expected"),
     [
-        ({}, None),
+        ({}, Restart.RAFT_KEYS),
+        (PODS, Restart.RAFT_KEYS),
+        (IN_PLACE, Restart.RAFT_KEYS),
+        (NO_HOSTS, None),
+        ({"restarted": True}, None),
+        (SHAMIR, None),
+        ({**SHAMIR, **IN_PLACE}, Restart.RAFT_KEYS),
+        ({**SHAMIR, **IN_PLACE, **PODS}, Restart.RAFT_KEYS),
+        ({**SHAMIR, **IN_PLACE, "has_sealed": True}, None),
         ({"one_node": True}, Restart.ONE_NODE),
         ({"one_node": True, "restarted": True, "standby_reads": True}, None),
         ({"stopped": ["b"], "restarted": True}, Restart.ONE_NODE),
@@ -185,14 +196,10 @@ def test_only_an_interrupted_recovery_starts_nodes(changes, expected):
         ({**NO_HOSTS, "standby_reads": True}, None),
         ({**NO_HOSTS, "standby_reads": True, "kubernetes": {"statefulset": "vault"}}, Restart.STANDBY_READS),
         ({**NO_HOSTS, "standby_reads": True, "action": "replace"}, Restart.STANDBY_READS),
-        ({"excluded": ["d"]}, Restart.LATE_JOINER),
-        ({"excluded": ["d"], "seal_type": "shamir"}, None),
-        (GENERATED_NAME, Restart.TEMPORARY_NAME),
+        ({**GENERATED_NAME, **SHAMIR}, Restart.TEMPORARY_NAME),
         ({**GENERATED_NAME, "drill": True}, None),
         ({**GENERATED_NAME, **NO_HOSTS}, None),
-        ({**GENERATED_NAME, **PODS}, Restart.TEMPORARY_NAME),
-        ({**GENERATED_NAME, **PODS, "seal_type": "shamir"}, None),
-        ({**GENERATED_NAME, **PODS, "absent_pods": ["c"]}, None),
+        ({**GENERATED_NAME, **PODS, **SHAMIR}, None),
     ],
 )
 def test_reason_for_a_restart(changes, expected):

@@ -33,7 +33,7 @@ from unit.vault.fake import URL, errors, node
 
 NODE = "https://vault-1.example.com:443"
 CHOSEN = {"path": "/a.snap", "sha256": "chosen", "passport": {"key_generation": "a"}, "rejected": []}
-RESTORED = SimpleNamespace(cluster_id="restored", seconds={}, leader=URL)
+RESTORED = SimpleNamespace(cluster_id="restored", seconds={}, sealed=False, leader=URL)
 
 
 def found(address=None):

@@ -13,12 +13,6 @@ from ..engine.context import Context
 from ..report.record import REDUNDANCY_STEP
 
 
-def wait_redundant(context: Context) -> None:
-    """Wait until the cluster tolerates the loss of a node. The secrets are readable, so a timeout is only noted."""
-    _voters, problem = await_voters(context, context.settings.redundancy_timeout)
-    record_redundancy(context, problem)
-
-
 def record_redundancy(context: Context, problem: str) -> None:
     """Record that the cluster tolerates the loss of a node, unless there is a problem."""
     context.record(REDUNDANCY_STEP, {"redundant": not problem}, problem=problem)

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ..common import canary_steps, end_steps, prompts, redundancy_steps
+from ..common import canary_steps, end_steps, prompts
 from ..engine.step import BaseStep, Prompt, Work
 from ..restore import verify_steps
 from . import closing_steps, fence_steps, preflight_steps, snapshot_steps, vote_steps
@@ -84,7 +84,7 @@ class Step(BaseStep):
     READ_AGAIN = Work(6, verify_steps.read_again)
     ISSUE_CREDENTIALS = Work(6, canary_steps.issue_credentials)
     POSTCHECK = Work(6, canary_steps.postcheck)
-    WAIT_REDUNDANT = Work(6, redundancy_steps.wait_redundant)
+    WAIT_REDUNDANT = Work(6, verify_steps.wait_redundant)
 
     # The end.
     RUN_COMMAND = Work(7, closing_steps.run_command)

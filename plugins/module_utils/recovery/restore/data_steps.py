@@ -168,6 +168,7 @@ def restore(context: Context) -> None:
             if error.fields.get("cluster_unchanged"):
                 context.record("The restore did not start", {"restore": None, "snapshot": None})
             raise
+        progress.has_sealed = result.sealed
         waited, problem = upload.wait_for_nodes(nodes, result, timeout)
         context.record(
             "Restore the snapshot",

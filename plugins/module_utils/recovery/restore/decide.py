@@ -22,7 +22,7 @@ from ..engine.settings import Settings, needs_age_key
 from ..engine.step import BaseStep, Procedure, skip_passed
 from .nodes import awaits_pods, can_set_aside, nodes_to_start, nodes_to_stop, restart_reason
 from .plan import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY
-from .progress import HungNodes, LockedOutNodes, NeedsRestart, RestoreRun
+from .progress import HungNodes, LockedOutNodes, NeedsRestart, Restart, RestoreRun
 from .steps import TITLES, Step
 
 
@@ -120,7 +120,10 @@ def _prepare_nodes(journal: Journal, observe: Observe) -> Iterator[Step]:
 def _restore(journal: Journal, settings: Settings) -> Iterator[Step]:
     if journal.run.action != VERIFY:
         yield Step.RESTORE
-    if restart_reason(journal, settings.drill):
+    if reason := restart_reason(journal, settings.drill):
+        # Before a restore on one node, STOP_OTHERS has shown that the stop command works.
+        if reason is not Restart.ONE_NODE and journal.get(RestoreRun).controls:
+            yield Step.STOP_ALL
         yield Step.RESTART
     if awaits_pods(journal.state):
         yield Step.JOIN_PODS

@@ -14,17 +14,16 @@ from ...base.errors import Code, RecoveryError, VaultError
 from ...vault.cluster import wait_for
 from ...vault.health import read_health
 from ...vault.join import HAS_RAFT_STATE
-from ...vault.pods import restart_statefulset
 from ...vault.server_log import HALF_INITIALIZED
 from ..common.lock_steps import note_host_locks
-from ..engine.context import Context
+from ..engine.context import Cluster, Context
 from ..engine.facts import NEW_NODES
 from ..engine.journal import INIT_FILE
 from ..engine.operations import find_backups, format_backups, get_host, list_problems, make_timestamp, on_nodes, read_ca
 from ..engine.run import Operation
 from .nodes import may_be_hung, needs_restart, nodes_to_start, nodes_to_stop, restart_reason, stopped_nodes
 from .observation import archive_keys
-from .pod_steps import POD_SECONDS
+from .pod_steps import restart_pods
 from .progress import HungNodes, LockedOutNodes, NeedsRestart, Restart, RestoreRun
 
 STOP_SECONDS = 10.0
@@ -176,12 +175,8 @@ def note_stop(context: Context) -> None:
     """Check that the nodes are down. If the command has stopped none of them, restore on all nodes instead."""
     problems = list_problems(context.answers)
     wanted = context.state["stopped"]
-    deadline = time.monotonic() + (0 if problems else STOP_SECONDS)
-    while True:
-        stopped = stopped_nodes(context.state, context.observe())
-        if len(stopped) == len(wanted) or time.monotonic() >= deadline:
-            break
-        time.sleep(0.1)
+    cluster = _wait_down(context, wanted, 0 if problems else STOP_SECONDS)
+    stopped = stopped_nodes(context.state, cluster)
     context.save({"stopped": stopped})
     if running := ", ".join(url for url in wanted if url not in stopped):
         problem = f"{running} still responded after the stop command. {problems}".strip()
@@ -193,6 +188,17 @@ def note_stop(context: Context) -> None:
         context.record("The other nodes did not stop", problem=context.hide(problem))
     elif context.answers:
         context.record("Stop the other nodes")
+
+
+def _wait_down(context: Context, urls: list[str], timeout: float) -> Cluster:
+    """Return the cluster as soon as these nodes are down, or after `timeout` seconds."""
+    deadline = time.monotonic() + timeout
+    while True:
+        cluster = context.observe()
+        is_any_up = any(cluster[url].up for url in urls)
+        if not is_any_up or time.monotonic() >= deadline:
+            return cluster
+        time.sleep(0.1)
 
 
 def refuse_without_restart(problem: str) -> RecoveryError:
@@ -212,6 +218,22 @@ def _get_reason(context: Context) -> Restart:
     return restart_reason(context.journal, context.settings.drill) or Restart.ONE_NODE
 
 
+def request_stop_all(context: Context) -> list[Operation]:
+    """Ask to stop all nodes. Only a node that was seen down counts as restarted."""
+    return on_nodes(context, context.nodes, "stop")
+
+
+def note_stop_all(context: Context) -> None:
+    """Note the nodes that still run. This step must not fail, because the next one starts the other nodes."""
+    problems = list_problems(context.answers)
+    cluster = _wait_down(context, context.nodes, 0 if problems else STOP_SECONDS)
+    if running := ", ".join(url for url in context.nodes if cluster[url].up):
+        problems = f"{running} still responded after the stop command. {problems}"
+    progress = context.journal.get(RestoreRun)
+    progress.awaits_start = True
+    progress.stop_problem = context.hide(problems)
+
+
 def request_restart(context: Context) -> list[Operation]:
     """Ask to stop all nodes, then to start all. A node that restarts alone loses its Raft connection."""
     if context.run.kubernetes:
@@ -222,21 +244,23 @@ def request_restart(context: Context) -> list[Operation]:
     if not context.journal.get(RestoreRun).controls and not must_try:
         code = Code.MISSED_KEYS if reason is Restart.MISSED_KEYS else None
         raise RecoveryError(_MANUAL_RESTART.format(reason=reason.value)).with_code(code)
-    return [*on_nodes(context, context.running, "stop"), *on_nodes(context, context.nodes, "start")]
+    running = [] if context.journal.get(RestoreRun).awaits_start else context.running
+    return [*on_nodes(context, running, "stop"), *on_nodes(context, context.nodes, "start")]
 
 
 def note_restart(context: Context) -> None:
     """Record the restart, which repairs every fault that needs one. Pods need no host, so they restart here."""
     reason = _get_reason(context)
-    context.journal.get(RestoreRun).fault = None
+    progress = context.journal.get(RestoreRun)
+    progress.fault = None
+    progress.awaits_start = False
     if context.run.kubernetes:
-        goal = "reachable" if context.run.is_shamir else "unsealed"
-        restart_statefulset(context.statefulset, context.connection, context.nodes, goal, [], POD_SECONDS)
-    problems = list_problems(context.answers)
+        restart_pods(context)
+    problems = f"{progress.stop_problem} {list_problems(context.answers)}".strip()
     if not problems:
         context.record(f"Restart every node: {reason.value}", {"stopped": [], "restarted": True})
-    elif reason is Restart.TEMPORARY_NAME:
-        # A wrong name must not fail the recovery. The next step fails if a node does not return.
+    elif reason in (Restart.RAFT_KEYS, Restart.TEMPORARY_NAME):
+        # The cluster serves without this restart, and the summary asks for it. A node that stays down fails JOIN.
         context.warn(f"Cannot restart the nodes. {problems}")
     else:
         raise RecoveryError(f"The snapshot is restored, but the restart of the nodes failed. {problems}")

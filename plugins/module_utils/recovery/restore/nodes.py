@@ -77,20 +77,23 @@ def can_restart(journal: Journal) -> bool:
     return journal.get(RestoreRun).controls or bool(journal.run.kubernetes)
 
 
-def _has_late_joiner(journal: Journal) -> bool:
-    return bool(journal.run.excluded) and not journal.run.is_shamir
-
-
-def _can_restart_for_name(journal: Journal) -> bool:
-    if journal.run.kubernetes:
-        # Pods restart one at a time, so each must exist and unseal itself.
-        return not journal.run.is_shamir and not awaits_pods(journal.state)
-    return journal.get(RestoreRun).controls
-
-
 def needs_restart(journal: Journal) -> bool:
     """Return whether the plan cannot succeed without a restart after the restore."""
-    return journal.get(RestoreRun).plan.standby_reads or _has_late_joiner(journal)
+    return journal.get(RestoreRun).plan.standby_reads
+
+
+def may_have_old_raft_keys(journal: Journal) -> bool:
+    """Return whether the restored nodes may still use the Raft TLS keys from before the restore.
+
+    A running node ignores the snapshot's keyring if it has been rotated as often as the node's own (setTLSKeyring in
+    physical/raft/streamlayer.go). A node that starts or joins later uses the snapshot's keyring, so the others reject
+    it. The keyring is encrypted, so the recovery cannot compare the two. A node always loads it when it unseals.
+    """
+    if journal.state.get("restarted") or journal.get(RestoreRun).has_sealed:
+        return False
+    # A temporary cluster has other key shares than the snapshot, so the restore seals its only node.
+    had_temporary_shares = journal.run.is_shamir and not journal.state.get("replaced_cluster_id")
+    return not had_temporary_shares
 
 
 def restart_reason(journal: Journal, is_drill: bool = False) -> Restart | None:
@@ -106,8 +109,11 @@ def restart_reason(journal: Journal, is_drill: bool = False) -> Restart | None:
     # A node with old mounts is detected later, unless a live cluster has gone back to a snapshot with the same mounts.
     if progress.plan.standby_reads and (can_restart(journal) or journal.run.action == REPLACE):
         return Restart.STANDBY_READS
-    if _has_late_joiner(journal) and can_restart(journal):
-        return Restart.LATE_JOINER
-    if is_generated(state.get("temporary_cluster_name")) and _can_restart_for_name(journal) and not is_drill:
+    # The remaining reasons matter only for a cluster that stays.
+    if is_drill:
+        return None
+    if may_have_old_raft_keys(journal) and can_restart(journal):
+        return Restart.RAFT_KEYS
+    if is_generated(state.get("temporary_cluster_name")) and progress.controls:
         return Restart.TEMPORARY_NAME
     return None

@@ -186,13 +186,30 @@ def _list_steps(inputs: PlanInputs, source: Source, action: Action, set_aside: l
             "restart OpenBao on every node after the restore, because its standbys keep serving reads from the old "
             "mounts (restart the nodes yourself if they are neither inventory hosts nor pods)"
         )
-    elif controls_new_cluster:
-        yield "restart the server on every inventory host, if its configuration has no cluster_name"
-    elif inputs.is_in_pods and action in (INITIALIZE, CONTINUE) and source.seal_type != "shamir":
-        yield "restart every pod, if its configuration has no cluster_name"
+    else:
+        yield from _describe_restart(inputs, source, action)
     if source.seal_type == "shamir":
         yield "unseal every node with the key shares"
     yield "read the canaries on every node, and write the record"
+
+
+def _describe_restart(inputs: PlanInputs, source: Source, action: Action) -> Iterator[str]:
+    """Announce the restart that `nodes.restart_reason` decides after the restore."""
+    is_shamir = source.seal_type == "shamir"
+    replaces = action == REPLACE or (action == VERIFY and bool(inputs.replaced_cluster_id))
+    if is_shamir and not replaces:
+        if inputs.controls and action != VERIFY:
+            yield "restart the server on every inventory host, if its configuration has no cluster_name"
+        return
+    step = "restart every node, so that it loads the restored Raft TLS keys"
+    if action == VERIFY:
+        step += ", unless that is already done"
+    elif is_shamir:
+        step += ", unless the restore seals it"
+    if inputs.controls or inputs.is_in_pods:
+        yield step
+    else:
+        yield f"ask you to {step}"
 
 
 def _has_only_empty_followers(inputs: PlanInputs, set_aside: list[str]) -> bool:

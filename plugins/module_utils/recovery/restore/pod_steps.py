@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The steps for pods that start in order (OrderedReady): Kubernetes creates a pod when all previous pods are unsealed.
+"""The steps for pods. If they start in order (OrderedReady), Kubernetes creates one when all before it are unsealed.
 
 With auto-unseal, retry_join lets a pod join at any moment, so all pods join before the restore. With a Shamir seal, a
 pod joins only when it gets key shares, so all pods join after the restore. Neither order depends on retry_join.
@@ -16,6 +16,7 @@ from ...vault.cluster import wait_for
 from ...vault.health import read_health
 from ...vault.join import join_empty_nodes
 from ...vault.operator import is_initialized
+from ...vault.pods import plan_restart, restart_statefulset
 from ...vault.statefulset import NOT_CREATED, StatefulSet
 from ..common.join_steps import get_join_pause, unseal_node
 from ..engine.context import Context
@@ -87,6 +88,21 @@ def join_in_order(context: Context) -> None:
         else:
             _join_with_seal(context, url, leader)
     context.record("Join the pods in order")
+
+
+def restart_pods(context: Context) -> None:
+    """Restart the pods one at a time. Each unseals before the next, which Kubernetes might otherwise not create."""
+    statefulset = context.statefulset
+    if not context.run.is_shamir:
+        restart_statefulset(statefulset, context.connection, context.nodes, "unsealed", [], POD_SECONDS)
+        return
+    unchecked = context.state.get("unchecked_pods", ())
+    checked = {url: context.client(url) for url in context.running if url not in unchecked}
+    members = {url: client for url, client in checked.items() if is_initialized(client)}
+    # Until it restarts, a pod can report the threshold from before the restore, so only the unsealing counts shares.
+    for url in plan_restart(members, "reachable", []):
+        restart_statefulset(statefulset, context.connection, [url], "reachable", [], POD_SECONDS)
+        unseal_node(context, url, None)
 
 
 def _starts_in_order(context: Context) -> bool:

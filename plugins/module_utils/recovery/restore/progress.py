@@ -16,8 +16,7 @@ class Restart(Enum):
     """Why the nodes must restart. The value appears in the record."""
 
     ONE_NODE = "the other nodes join the restored node"
-    """Without the restart, the node keeps the temporary cluster's Raft keys, and rejects nodes that join."""
-    LATE_JOINER = "a node that was left out joins later"
+    RAFT_KEYS = "the nodes load the restored Raft TLS keys"
     MISSED_KEYS = "a node missed the key change"
     STALE_NODE = "a node serves outdated data"
     STANDBY_READS = "standby nodes still serve the old data"
@@ -70,6 +69,9 @@ class RestoreRun(Stored):
         lease_refusal: the error if the operator does not accept that leases are revoked. Empty without that question.
         safety_key_generation: identifies the keys of the cluster that is replaced.
         root_accessor: accessor of the generated root token that has sent the snapshot to that cluster.
+        has_sealed: this run has seen that the restore sealed the cluster.
+        awaits_start: the stop command of a restart has run on every node.
+        stop_problem: why that command has not stopped every node, or "".
         fault: what is wrong with a node after the restore, until a step has repaired it.
     """
 
@@ -85,4 +87,7 @@ class RestoreRun(Stored):
     lease_refusal: str = ""
     safety_key_generation: str | None = None
     root_accessor: str = ""
+    has_sealed: bool = False
+    awaits_start: bool = False
+    stop_problem: str = ""
     fault: NeedsRestart | HungNodes | LockedOutNodes | None = None

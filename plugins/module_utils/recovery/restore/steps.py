@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ..common import backup_steps, canary_steps, end_steps, prompts, redundancy_steps
+from ..common import backup_steps, canary_steps, end_steps, prompts
 from ..engine.step import BaseStep, OnHosts, Prompt, Work
 from . import data_steps, escrow_steps, host_steps, pod_steps, preflight_steps, succession, verify_steps
 
@@ -74,6 +74,9 @@ class Step(BaseStep):
 
     RESTORE = Work(4, data_steps.restore)
 
+    STOP_ALL = Work(
+        5, host_steps.note_stop_all, OnHosts("Stop the nodes for their restart", host_steps.request_stop_all)
+    )
     RESTART = Work(5, host_steps.note_restart, OnHosts("Restart the nodes", host_steps.request_restart))
     JOIN_PODS = Work(5, pod_steps.join_in_order)
     JOIN = Work(5, verify_steps.join)
@@ -94,6 +97,6 @@ class Step(BaseStep):
     ISSUE_CREDENTIALS = Work(6, canary_steps.issue_credentials)
     POSTCHECK = Work(6, canary_steps.postcheck)
     CHECK_BACKUPS = Work(6, backup_steps.note_backups, OnHosts("Check the backup agents", succession.request_backups))
-    WAIT_REDUNDANT = Work(6, redundancy_steps.wait_redundant)
+    WAIT_REDUNDANT = Work(6, verify_steps.wait_redundant)
 
     FINISH = Work(7, end_steps.finish)

@@ -15,11 +15,18 @@ from ...vault.cluster import read_cluster, wait_for
 from ...vault.join import HalfJoinedError
 from ..common.canary_steps import Findings, read_everywhere, record_reads
 from ..common.join_steps import join_nodes
+from ..common.redundancy_steps import await_voters, record_redundancy
 from ..engine.context import Context
 from ..engine.journal import INIT_FILE
+from ..report.record import REDUNDANCY_STEP
 from .marker import check_marker
-from .nodes import can_rejoin, can_restart
+from .nodes import can_rejoin, can_restart, may_have_old_raft_keys
 from .progress import HungNodes, LockedOutNodes, NeedsRestart, Restart, RestoreRun
+
+RESTART_ACTION = (
+    "Stop Vault on all nodes, and then start it on all nodes, unless you have done that since the restore. The "
+    "playbook could not restart them. Until then, the cluster may reject a node that restarts alone or joins."
+)
 
 
 def join(context: Context) -> None:
@@ -85,6 +92,20 @@ def read_canaries(context: Context) -> None:
 def read_again(context: Context) -> None:
     """Read the canaries when no repair can follow."""
     record_reads(context, _read(context))
+
+
+def wait_redundant(context: Context) -> None:
+    """Wait until the cluster tolerates the loss of a node. The secrets are readable, so a timeout is only noted."""
+    _voters, problem = await_voters(context, context.settings.redundancy_timeout)
+    lacks_restart = bool(context.state.get("restore")) and may_have_old_raft_keys(context.journal)
+    postcheck = context.state.get("postcheck")
+    if lacks_restart and postcheck and not context.settings.drill:
+        postcheck["problems"].append(RESTART_ACTION)
+    if lacks_restart and not problem:
+        # Autopilot cannot know whether a node would get back into the cluster.
+        context.record(REDUNDANCY_STEP, {"redundant": None})
+    else:
+        record_redundancy(context, problem)
 
 
 def _has_missed_keys(context: Context) -> bool:

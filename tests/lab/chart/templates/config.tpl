@@ -16,6 +16,9 @@ data:
       tls_disable     = 1
       {{- end }}
     }
+    {{- with .Values.clusterName }}
+    cluster_name = {{ quote . }}
+    {{- end }}
     storage "raft" {
       path = "/vault/data"
       {{- range until (ternary 3 0 .Values.retryJoin) }}
