@@ -10,7 +10,7 @@ import shlex
 from pathlib import Path, PurePosixPath
 from typing import Any
 
-from ansible.errors import AnsibleError
+from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
@@ -45,6 +45,7 @@ class ActionModule(vault_recovery_request.ActionModule):
             result = self._work(dict(operation["options"]), args, variables)
         except (AnsibleError, CustodesError) as error:
             result = {"failed": True, "msg": str(error)}
+            result["host_unreachable"] = isinstance(error, AnsibleConnectionFailure)
         ignored = ("failed", "msg", "exception", "unreachable", "invocation", "ansible_facts")
         answer = {key: value for key, value in result.items() if key not in ignored and not key.startswith("_")}
         if result.get("failed") or result.get("unreachable"):

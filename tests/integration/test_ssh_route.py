@@ -162,6 +162,16 @@ def test_a_blocked_node_answers_and_the_next_task_does_not_try_directly(node, ss
     assert node.direct_attempts == 0
 
 
+def test_a_host_whose_login_has_just_failed_is_only_asked_directly(node):
+    node.block(socket.timeout())
+    node.start_task()
+    Route.detour.note_silence(node.url, "node")
+    with pytest.raises(VaultUnreachableError):
+        node.echo()
+    assert node.direct_attempts
+    assert node.count_logins() == 0
+
+
 def test_the_certificate_is_verified(node):
     node.block(socket.timeout())
     node.start_task()

@@ -40,6 +40,9 @@ class Detour:
     def assign(self, url: str, host: str) -> None:
         """Reach this address through no other host."""
 
+    def note_silence(self, url: str, host: str) -> None:
+        """Do not wait for this host on the way to this address, because a login has just failed."""
+
     def resolve(self, host: str, name: str) -> list[str]:
         """Return the IP addresses that a name has on a host, or []."""
         return []

@@ -59,6 +59,9 @@ class SshDetour(Detour):
         if host in self._gateways:
             self._owners[_parse(url)] = self._gateways[host]
 
+    def note_silence(self, url: str, host: str) -> None:
+        _remember(self._mark("silent", (host, _parse(url))))
+
     def has_host(self, host: str) -> bool:
         return self._get_ssh(host) is not None
 

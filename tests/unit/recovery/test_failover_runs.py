@@ -10,6 +10,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     describe_loss,
     result_lines,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import Route
 from unit.recovery.test_report import STEP, make_record
 from unit.recovery.two_sites import A, B, TwoSites
 
@@ -54,6 +55,13 @@ def test_another_kind_of_change_than_the_plan_stops_a_run_without_a_terminal(sit
     result, state = sites.run("fence", on_line=lambda _line: set_site_a(after))
     assert "changed since the plan" in result["msg"]
     assert (sites.requested, state.get("failover")) == (["inspect_sites"], None)
+
+
+def test_only_a_lost_host_without_a_login_gets_no_tunnel(sites, monkeypatch):
+    silent = []
+    monkeypatch.setattr(Route.detour, "note_silence", lambda _url, host: silent.append(host))
+    sites.kill(A).report(["a1", "a3"], host_unreachable=True).run("", lost=["a1", "a2"], check=True)
+    assert silent == ["a1"]
 
 
 def test_the_fence_is_recorded_with_its_time(openbao):

@@ -12,6 +12,7 @@ from functools import partial
 
 from ...vault.client import VaultClient
 from ...vault.health import read_health
+from ...vault.route import Route
 from ..engine.context import Context
 from ..engine.settings import Host
 from .progress import get_facts, get_progress
@@ -32,6 +33,15 @@ def observe_sites(context: Context) -> Sites:
         time.sleep(0.25)
         sites = _look(context)
     return sites
+
+
+def note_silent_hosts(context: Context) -> None:
+    """Ask the node of a lost host only directly if the inspection could not log in. A tunnel needs the same login."""
+    reports = get_progress(context).reports
+    for host in context.settings.production:
+        is_lost = host.name in context.settings.failover_lost
+        if is_lost and reports[host.name].get("host_unreachable"):
+            Route.detour.note_silence(host.url, host.name)
 
 
 def list_running(context: Context, names: Collection[str]) -> list[str]:

@@ -23,7 +23,7 @@ from ..engine.run import Operation
 from ..report.summary import describe_age
 from . import leader_checks
 from .cases import AlreadyActive, MoveVotes, Promote, promotes_copy, takes_last_snapshot
-from .observation import observe_sites
+from .observation import note_silent_hosts, observe_sites
 from .plan import SitePlan, make_plan
 from .plan_summary import describe
 from .progress import get_facts, get_node_ids, get_plan, get_progress, list_others, list_target
@@ -51,6 +51,7 @@ def note_inspection(context: Context) -> None:
     for answer in context.answers:
         report = {name: value for name, value in answer.items() if name != "item"}
         progress.reports[get_host(answer)] = context.clean(report)
+    note_silent_hosts(context)
     locks = [{"item": host, **report["lock"]} for host, report in progress.reports.items() if report.get("lock")]
     lock_steps.note_host_locks(context, locks)
     if locks:
