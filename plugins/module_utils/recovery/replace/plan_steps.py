@@ -69,7 +69,11 @@ def _follow_leader(context: Context, capture: Mapping[str, Any]) -> None:
     saved = rebuild.servers.get(leader)
     if not saved or _list_contents(saved) != _list_contents(capture["server"]):
         context.say([f"The kit does not have today's server of {leader}, so the new host gets a copy of that server."])
-        rebuild.servers = {leader: capture["server"]}
+        current = capture["server"]
+        if saved:
+            # Only the kit knows the receivers of the audit devices.
+            current["gaps"] += [gap for gap in saved["gaps"] if gap not in current["gaps"]]
+        rebuild.servers = {leader: current}
 
 
 def _list_contents(server: SavedServer) -> dict[str, str]:
