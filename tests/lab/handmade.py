@@ -10,6 +10,7 @@ PROGRAM = "/opt/secrets/bin/vault"
 PLUGIN = "/opt/secrets/plugins/example"
 """Simulates a plugin: it is in the plugin directory, but not in the catalog."""
 PLUGIN_TEXT = "#!/bin/sh\n# A script can have a password.\nexit 1\n"
+COMPILED_PLUGIN = "/opt/secrets/plugins/compiled"
 UNIT = "/etc/systemd/system/secrets.service"
 CONFIG, ENVIRONMENT = "/etc/secrets/server.hcl", "/etc/secrets/server.env"
 CA, CERTIFICATE, KEY = (f"/etc/secrets/tls/{name}" for name in ("ca.crt", "node.crt", "node.key"))
@@ -22,6 +23,7 @@ chown -R root:{USER} /etc/secrets
 chmod -R u=rwX,g=rX,o= /etc/secrets
 chmod 600 {ENVIRONMENT}
 chmod 755 {PROGRAM} {PLUGIN}
+install /bin/false {COMPILED_PLUGIN}
 systemctl enable --quiet {SERVICE}
 """
 """The commands that complete the installation when the files are in place."""

@@ -24,7 +24,7 @@ find /etc /opt /srv /usr/local /usr/lib/systemd/system -printf '%p %u %m %T@\\n'
 find /var/lib /var/log -maxdepth 1 -type d
 """
 _DESCRIBE_SERVER = f"""
-cksum {handmade.PROGRAM} {handmade.PLUGIN}
+cksum {handmade.PROGRAM} {handmade.PLUGIN} {handmade.COMPILED_PLUGIN}
 stat -c '%n %U %G %a' {handmade.PROGRAM} {handmade.PLUGIN} {handmade.ENVIRONMENT} /srv/secrets/raft /var/log/secrets
 systemctl show --property=User,ProtectSystem,NoNewPrivileges,ReadWritePaths,UnitFileState,ActiveState {handmade.SERVICE}
 find {handmade.KEY} -perm /o=r
@@ -116,21 +116,22 @@ def losing_no_write(world, lost):
     assert [world.run(host, script) for host in living] == before
     # Only as the leader does the new node answer from its own data, and take the snapshots.
     new = world.hosts[-1]
-    wait_for(f"{new.name} leads", lambda: _hand_over(world, new), 300)
+    _hand_over(world, new)
     assert writer.list_lost(world.ask(new, f"{writer.prefix}?list=true")["keys"]) == []
 
 
 def _hand_over(world, host):
+    """A leader that steps down chooses the node with the most entries, so the third node must miss a write."""
+    wait_for("a leader", world.find_leader)
     leader = world.find_leader()
-    if leader not in (None, host):
-        # A node that lacks the last write cannot win the election.
-        (rival,) = set(world.hosts) - {leader, host}
-        world.run(rival, f"systemctl reset-failed; systemctl stop {world.layout.SERVICE}")
-        world.ask(leader, "apps/election", {"value": host.name})
-        world.run(leader, f"systemctl reset-failed; systemctl stop {world.layout.SERVICE}")
-        world.restart(rival)
-        world.restart(leader)
-    return leader == host
+    if leader == host:
+        return
+    (rival,) = set(world.hosts) - {leader, host}
+    world.run(rival, f"systemctl stop {world.layout.SERVICE}")
+    assert world.ask(leader, "apps/election", {"value": host.name})["status"] == 204
+    assert world.ask(leader, "sys/step-down", {"to": host.name})["status"] == 204
+    wait_for(f"{host.name} leads", lambda: world.find_leader() == host, 120)
+    world.restart(rival)
 
 
 def assert_forgotten(world, lost_hosts):

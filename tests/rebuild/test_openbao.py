@@ -45,6 +45,7 @@ def test_protection_proves_the_archive(protected):
 
 def test_protection_leaks_no_secret(world, lost):
     assert checks.find_leaks(world, lost.output) == []
+    assert handmade.PLUGIN_TEXT.encode() not in world.read_objects().values()
 
 
 def test_check_mode_lists_the_installation_and_changes_nothing(world, lost):
