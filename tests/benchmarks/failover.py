@@ -13,7 +13,7 @@ large     killed, with 512 MiB of data (OpenBao)
 The servers have their default timings, and each playbook opens new ssh connections. The failover starts as soon as site
 A is off, so the longest pause includes no time for a decision. Vault loses every write since its staged snapshot, which
 is taken just before the client starts. The recovery starts with running, empty servers. The ratio counts the mean wait
-for the first election, like benchmarks.recover.
+for the first election, like benchmarks.recover. Both playbooks have 10 forks, as in a kit.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ def run_playbook(sites: Sites, writer: Writer, playbook: Playbook, to: str) -> T
     """Run the playbook, and wait until the site accepts writes."""
     sites.network.forget_connections()
     start = time.monotonic()
-    finished = check(playbook.run(timeout=TIMEOUT))
+    finished = check(playbook.run("--forks=10", timeout=TIMEOUT))
     total = time.monotonic() - start
     writer.wait_accepted(NAMES[to])
     writer.stop()

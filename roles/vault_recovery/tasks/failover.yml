@@ -10,7 +10,7 @@
       register: vault_recovery_result
 
     - name: Perform the steps
-      ansible.builtin.include_tasks: on_sites.yml
+      ansible.builtin.include_tasks: "{{ __vault_recovery_failover_file }}"
       when: vault_recovery_result.again | default(false)
 
   always:

@@ -11,18 +11,5 @@
   register: __vault_recovery_site_answer
   when: inventory_hostname in vault_recovery_result.request.operations | selectattr('name', 'eq', 'site') | map(attribute='host')
 
-- name: Perform a request of the recovery, or ask the operator
-  ansible.builtin.include_tasks: "{{ vault_recovery_result.request.task }}.yml"
-  when: vault_recovery_result.request.task != 'on_sites'
-
-- name: Continue the change of the site
-  custodes.security_dr.vault_recovery_step:
-    options: "{{ __vault_recovery_options }}"
-    previous: "{{ vault_recovery_result }}"
-    answers: "{{ __vault_recovery_answers + __vault_recovery_site_answers }}"
-  run_once: true # noqa: run-once[task]
-  register: vault_recovery_result
-
-- name: Repeat until the site is active
-  ansible.builtin.include_tasks: on_sites.yml
-  when: vault_recovery_result.again
+- name: Continue with the answers of the sites
+  ansible.builtin.import_tasks: continue_failover.yml

@@ -92,6 +92,12 @@ __vault_recovery_answers: >-
 __vault_recovery_site_answers: >-
   {{ ansible_play_hosts_all | map('extract', hostvars) | map(attribute='__vault_recovery_site_answer', default={}) | selectattr('item', 'defined') | list }}
 
+# The frequent requests of a failover have their own task files, because each include and each skipped task prolongs the outage.
+__vault_recovery_failover_files:
+  on_sites: on_sites.yml
+  on_hosts: failover_on_hosts.yml
+__vault_recovery_failover_file: "{{ __vault_recovery_failover_files[vault_recovery_result.request.task] | default('failover_request.yml') }}"
+
 # `vault` or `openbao`: vault_product in the inventory, or else the product that the nodes report.
 __vault_recovery_product: "{{ vault_recovery_result.product | default('vault') }}"
 
