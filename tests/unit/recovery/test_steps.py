@@ -82,8 +82,8 @@ def test_recovery_recognizes_its_nodes(start, monkeypatch, address, listed, same
     hosts = [Host("one", address.rstrip("/"))]
     context = start(nodes=[listed], hosts=hosts, production=hosts)
     origins = choose(context, monkeypatch, address if same else "")
-    expected = ({listed: "one"}, [], []) if same else ({}, [address], [address])
-    assert (context.run.hosts, context.run.excluded, origins) == expected
+    expected = ({listed: "one"}, []) if same else ({}, [address])
+    assert (context.run.hosts, origins) == expected
 
 
 def test_a_failed_restore_test_is_a_warning(start, monkeypatch):

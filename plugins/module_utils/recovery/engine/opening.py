@@ -74,7 +74,6 @@ def start(
         hosts={url: names[url] for url in nodes if url in names},
         holder=opened.holder,
         lock=opened.lock,
-        excluded=[url for url in members if url and url not in nodes],
         kubernetes=kubernetes,
         check_mode=check_mode,
         resumed=opened.resumed,

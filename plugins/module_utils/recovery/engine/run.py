@@ -72,7 +72,6 @@ class Run(Stored):
         nodes: addresses of the nodes that the next steps use. The first node is restored, or is a survivor.
         hosts: inventory host by the address of its node. Empty for pods.
         snapshot_path: the local path that this run uses, because no store has the requested name.
-        excluded: nodes of the cluster that are not part of this recovery, and join later.
         holder: the identity of this recovery in the locks on the nodes and in the store.
         lock: the lock of the recovery directory. None in check mode.
         step, done: the code of the last finished step, and the codes of all of them.
@@ -90,7 +89,6 @@ class Run(Stored):
     hosts: dict[str, str]
     holder: dict[str, Any]
     lock: dict[str, Any] | None = None
-    excluded: list[str] = field(default_factory=list)
     kubernetes: dict[str, Any] | None = None
     check_mode: bool = False
     resumed: bool = False
