@@ -228,7 +228,7 @@ def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
     needs = {need["name"]: need for server in servers for need in server["needs"]}
     for name, need in needs.items():
         condition = ", unless the seal key is lost" if need["is_for_seal"] else ""
-        yield f"The value of {need['description']}{condition}. The recovery asks for it as `{name}`."
+        yield f"Your copy of {need['description']}{condition}. The recovery asks for it as `{name}`."
     for gap in saved.list_gaps():
         yield f"A part of the servers that this kit lacks. {gap}"
     if saved.own_pki:

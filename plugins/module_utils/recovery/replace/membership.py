@@ -37,8 +37,9 @@ def find_leader(context: Context, token: str | None = None) -> VaultClient:
         nodes = read_cluster(context.pollers(living)).nodes
         states = " ".join(node.problem or f"{node.url} is {node.state}." for node in nodes)
         raise RecoveryError(
-            f"Cannot replace a node without a quorum: no listed node is the leader. {states} List, start and unseal "
-            "all nodes that have their data. If they are too few to elect a leader, use recover-vault-quorum.yml."
+            f"Cannot replace a node: no node of the inventory is the leader. {states} If the cluster accepts writes, "
+            "add its leader to the inventory. Otherwise it has no quorum: start and unseal all nodes that have their "
+            "data. Only if they are too few to elect a leader, use recover-vault-quorum.yml."
         ) from error
     url, expected = leader.connection.url, context.journal.get(ReplaceRun).cluster_id
     found = read_health(leader).cluster_id
@@ -187,8 +188,9 @@ def join(context: Context) -> None:
     except (VaultError, RecoveryError) as error:
         plan = rebuild.plans[host]
         raise RecoveryError(
-            f"Cannot make {host} a voter. {error} The living nodes must reach it at {get_raft_address(plan)}. For its "
-            f"log, run 'journalctl -u {plan['server']['service']}' there."
+            f"Cannot make {host} a voter. {error} To join, it needs the cluster's seal key or key shares, and the "
+            f"living nodes must reach it at {get_raft_address(plan)}. For the cause, "
+            f"run 'journalctl -u {plan['server']['service']}' there."
         ) from error
     context.record("Join the new node", node_id=host)
 

@@ -118,9 +118,9 @@ def _iter_plan(context: Context) -> Iterator[str]:
     yield "  - Install the agents, take a snapshot, and update this kit."
     yield from (f"  - You must enter {need['description']}." for need in list_open_needs(rebuild))
     if paths := questions.describe_permissions(context):
-        yield f"  - You must enter a token that may update {paths}."
+        yield f"  - The run needs a token that may update {paths}."
     if context.run.key_threshold:
-        yield f"  - You must enter {context.run.key_threshold} unseal key shares."
+        yield f"  - The run needs {context.run.key_threshold} unseal key shares."
 
 
 def check_answers(context: Context) -> None:

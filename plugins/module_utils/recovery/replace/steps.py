@@ -29,7 +29,7 @@ class Step(BaseStep):
     END_WITH_PLAN = Work(2, discard)
     CONFIRM = Work(2, questions.check_consent, Interview(questions.list_for_consent))
     ASK_SECRETS = Work(2, plan_steps.check_answers, Interview(questions.list_for_secrets))
-    ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
+    ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES._replace(task="ask_unseal_shares"))
     COUNT_KEY_SHARES = Work(2, count_key_shares)
     ASK_TAKEOVER_KEYS = Work(2, need=takeover_steps.KEYS)
     LOCK = Work(2, host_steps.lock, OnHosts("Lock the nodes", request_locks))

@@ -42,7 +42,9 @@ def request_survey(settings: Settings, kit: Kit, rebuild: RebuildRun, hostvars: 
         raise refuse(f"This playbook covers neither pods nor a cluster with a second site. {_BY_HAND}")
     if not rebuild.servers:
         raise refuse("The kit has no saved server. Run protect_vault with the living nodes, and read its warnings.")
-    if len(settings.hosts) < 2 or not settings.login:
+    if not settings.login:
+        raise refuse("Ansible reads the kit's login only for an inventory file in the kit. Move your inventory there.")
+    if len(settings.hosts) < 2:
         raise refuse(_INVENTORY)
     request = survey.request_survey(settings, rebuild.servers, hostvars)
     first, *_others = rebuild.servers.values()
