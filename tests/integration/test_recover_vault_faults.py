@@ -18,7 +18,6 @@ import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, VaultMissedRestoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import host_steps as hosts
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import Restart
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for as wait_until
@@ -262,7 +261,7 @@ def test_node_that_missed_the_key_change_is_reported_and_restarted(lost, tmp_pat
 
     recovery = Recovery.of(lost, tmp_path, redundancy_timeout=120)
     finished = recovery.run()
-    assert any(Restart.MISSED_KEYS.value in step["name"] for step in finished.record["steps"]), finished.output
+    assert ("stop", "vault-3") in finished.commands, finished.output
     if finished.rc != 0:
         # A node that was disconnected receives the restored data only now, and reads its keys at the next start.
         cluster.stop()
