@@ -4,3 +4,4 @@ minor_changes:
     installs the agents, and updates the kit. Run ``protect_vault`` once to add it to an existing kit.
 bugfixes:
   - assess_vault - after a change of the nodes, the fix for an outdated kit no longer names the kit's own inventory.
+  - recover_vault - on blank hosts that are not listed in alphabetical order, the wrong OpenBao node could be left without ``retry_join``.

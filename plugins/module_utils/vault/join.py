@@ -43,11 +43,13 @@ def join_empty_nodes(
     timeout: float,
     sleep: Callable[[float], None] = time.sleep,
     monotonic: Callable[[], float] = time.monotonic,
+    *,
+    address: str = "",
 ) -> list[str]:
     """Send a join request to each node that does not join the leader's cluster within half of `timeout` seconds.
 
     The wait lasts at most RETRY_JOIN_SECONDS. A node's own retry_join comes first, because it may have settings that
-    the request lacks, such as a client certificate.
+    the request lacks, such as a client certificate. `address` replaces the one that the leader advertises.
 
     Returns:
         One sentence for each failed request. That node may still join through retry_join.
@@ -61,7 +63,9 @@ def join_empty_nodes(
     problems, half_joined = [], []
     for node in nodes:
         try:
-            node.request("POST", "sys/storage/raft/join", json=_describe_leader(leader))
+            node.request(
+                "POST", "sys/storage/raft/join", json=_describe_leader(leader, address or _find_address(leader))
+            )
         except (VaultError, OSError) as error:
             problems.append(f"Cannot join {node.connection.url} through the API: {str(error).rstrip('.')}.")
             if HAS_RAFT_STATE in str(error) and _is_empty(node):
@@ -130,12 +134,17 @@ def _is_shared(leader: VaultClient, address: str, own: dict[str, Any]) -> bool:
     )
 
 
-def _describe_leader(leader: VaultClient) -> dict[str, str]:
+def _find_address(leader: VaultClient) -> str:
     connection = leader.connection
     # The nodes may not reach the leader at the address that the controller uses.
     own = leader.request("GET", "sys/leader")
     address = str((own.get("is_self") and own.get("leader_address")) or connection.url)
-    body = {"leader_api_addr": connection.url if _is_shared(leader, address, own) else address}
+    return connection.url if _is_shared(leader, address, own) else address
+
+
+def _describe_leader(leader: VaultClient, address: str) -> dict[str, str]:
+    connection = leader.connection
+    body = {"leader_api_addr": address}
     if connection.ca_cert and Path(connection.ca_cert).is_file():
         body["leader_ca_cert"] = decode_certificates(read_regular(Path(connection.ca_cert).resolve(), MAX_BYTES))
     if connection.tls_server_name:

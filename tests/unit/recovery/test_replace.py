@@ -14,6 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import survey as rebuild_survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import RebuildRun
@@ -33,6 +34,7 @@ class Cluster:
         self.peers = {"a": "a:8201", "b": "b:8201", "c": "c:8201"}
         self.healthy, self.node_ids = {"a", "b"}, {"a": "a", "b": "b"}
         self.new, self.state, self.id, self.version, self.today = "new", "blank", "prod", "2.0.1", SERVER
+        self.saved, self.plan = SERVER, {}
         self.has_leader = self.may_remove = self.reaches_leader = True
         self.applied, self.returning, self.takeover_problem, self.other_holder = 9, set(), "", None
 
@@ -61,7 +63,7 @@ class Cluster:
         step = operation["options"].get("step")
         if step in ("install", "start"):
             self.changes.append(step)
-            self.state = "building"
+            self.state, self.plan = "building", operation["options"]["plan"]
         if step == "start":
             self.peers[self.new] = f"{IP}:8201"
             self.healthy |= {self.new, *self.returning}
@@ -81,7 +83,7 @@ class Cluster:
             state = self.state if host.name == self.new else "running"
             answers.append(answer(host.name, state=state, has_data="start" in self.changes, resolved={self.new: []}))
             answers.append({"item": {"host": host.name}, "host": {"server": {"node_id": self.node_ids.get(host.name)}}})
-        rebuild, kit = RebuildRun({"a": SERVER}), survey.Kit("prod", {}, has_second_site=False)
+        rebuild, kit = RebuildRun({"a": self.saved}), survey.Kit("prod", {}, has_second_site=False)
         settings, progress = survey.accept_hosts(settings, kit, rebuild, answers, {self.new: {}})
         context = opening.start(settings, Terminal(self.shown.append, print), check)
         context.journal.put(rebuild)
@@ -93,6 +95,9 @@ class Cluster:
         context, answers = self.open(list(confirm), check), []
         replies = {"administrator": "hush-hush", "replace": typed}
         while not (result := procedures.advance(context, 7, answers))["ended"]:
+            if not check:
+                context.journal = Journal.load(context.directory)
+                context.journal.continue_run()
             answers = list(map(self.perform, result["request"]["operations"]))
             for question in result["request"].get("input", {}).get("questions", ()):
                 context.settings.typed[question["name"]] = replies.get(question["name"])
@@ -149,6 +154,13 @@ def test_a_run_stops_before_its_first_change(cluster, facts, advice):
     vars(cluster).update(facts)
     assert advice in cluster.run("c")
     assert cluster.changes == []
+
+
+def test_the_new_node_knows_the_living_ones_even_if_its_name_comes_first(cluster):
+    cluster.new = "0"
+    cluster.saved = cluster.today = {**SERVER, "product": "OpenBao"}
+    assert cluster.run("c") == ""
+    assert all(url in str(cluster.plan["server"]["entries"]) for url in URLS.values())
 
 
 def test_nothing_changes_without_consent_or_in_check_mode(cluster):

@@ -39,6 +39,7 @@ class RebuildRun(Stored):
     Attributes:
         servers, stored, own_pki: the content of the kit's servers.json.
         addresses: the name or the IP address of each host in its URL.
+        order: these hosts in the order of their nodes. The journal sorts a dictionary by its keys.
         installs: whether this run installs the servers. Once a node has data, a resumed run does not.
         files: the path of each program and plugin on the controller, by its checksum.
         program_problem: why the recovery needs vault_binary, or "".
@@ -50,6 +51,7 @@ class RebuildRun(Stored):
     own_pki: OwnPki | None = None
     reports: dict[str, Report] = field(default_factory=dict)
     addresses: dict[str, str] = field(default_factory=dict)
+    order: list[str] = field(default_factory=list)
     installs: bool = False
     files: dict[str, str] = field(default_factory=dict)
     program_problem: str = ""

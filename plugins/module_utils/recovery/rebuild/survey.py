@@ -89,6 +89,7 @@ def place_hosts(
     if len(set(progress.addresses.values())) < len(settings.hosts):
         listed = ", ".join(f"{host} has {address}" for host, address in progress.addresses.items())
         raise _refuse(f"Several hosts have the same address: {listed}. List each host once.")
+    progress.order = list(progress.addresses)
     progress.plans = plan_servers(progress, is_seal_lost=False)
     return [_complete(host, progress.plans[host.name]) for host in blank]
 
@@ -96,8 +97,8 @@ def place_hosts(
 def plan_servers(progress: RebuildRun, *, is_seal_lost: bool) -> dict[str, HostPlan]:
     """Return the server of each host. Raises VaultConfigError."""
     hosts = []
-    for name, address in progress.addresses.items():
-        survey = progress.reports[name]["survey"]
+    for name in progress.order:
+        address, survey = progress.addresses[name], progress.reports[name]["survey"]
         own = [ip for ip in survey["resolved"].get(address, ()) if ip in survey["addresses"]]
         hosts.append(NewHost(name, address, own[0] if own else survey["ip"]))
     return plan_hosts(progress.servers, hosts, is_seal_lost=is_seal_lost)

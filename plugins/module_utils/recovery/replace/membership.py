@@ -178,11 +178,11 @@ def join(context: Context) -> None:
     rebuild.reports[host]["survey"]["has_data"] = True
     leader, node = find_leader(context), context.pollers(context.nodes)[-1]
     try:
+        # The leader may advertise a load balancer.
+        for problem in join_empty_nodes(leader, [node], timeout, address=leader.connection.url):
+            context.warn(f"{problem} The leader is {leader.connection.url}.")
         if context.run.key_threshold:
-            unseal_node(context, node.connection.url, leader.connection.url)
-        else:
-            for problem in join_empty_nodes(leader, [node], timeout):
-                context.warn(problem)
+            unseal_node(context, node.connection.url, None)
         wait_for([node], "serving", timeout)
         _await_vote(context, node)
     except (VaultError, RecoveryError) as error:
