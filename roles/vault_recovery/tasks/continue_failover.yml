@@ -8,5 +8,5 @@
   register: vault_recovery_result
 
 - name: Repeat until the site is active
-  ansible.builtin.include_tasks: "{{ __vault_recovery_failover_file }}"
+  ansible.builtin.include_tasks: "{{ __vault_recovery_failover_file }}.yml"
   when: vault_recovery_result.again

@@ -10,7 +10,7 @@
       register: vault_recovery_result
 
     - name: Perform the steps
-      ansible.builtin.include_tasks: "{{ __vault_recovery_failover_file }}"
+      ansible.builtin.include_tasks: "{{ __vault_recovery_failover_file }}.yml"
       when: vault_recovery_result.again | default(false)
 
   always:

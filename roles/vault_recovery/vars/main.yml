@@ -94,9 +94,9 @@ __vault_recovery_site_answers: >-
 
 # The frequent requests of a failover have their own task files, because each include and each skipped task prolongs the outage.
 __vault_recovery_failover_files:
-  on_sites: on_sites.yml
-  on_hosts: failover_on_hosts.yml
-__vault_recovery_failover_file: "{{ __vault_recovery_failover_files[vault_recovery_result.request.task] | default('failover_request.yml') }}"
+  on_sites: on_sites
+  on_hosts: failover_on_hosts
+__vault_recovery_failover_file: "{{ __vault_recovery_failover_files[vault_recovery_result.request.task] | default('failover_request') }}"
 
 # `vault` or `openbao`: vault_product in the inventory, or else the product that the nodes report.
 __vault_recovery_product: "{{ vault_recovery_result.product | default('vault') }}"
