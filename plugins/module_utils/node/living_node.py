@@ -76,6 +76,12 @@ def _has_data(directory: str) -> bool:
 
 
 def _check_identity(source: str, identity: Identity, wanted: Deployment, holders: Sequence[str]) -> None:
+    if not identity.data_path:
+        raise VaultConfigError(
+            f"Cannot configure the node: it has Raft data in {holders[0]}, but no Raft storage was found in {source}, "
+            "so it could lose its data, its node ID or its seal. Nothing was changed. If this role has installed the "
+            "server, restore that file. To replace a node of another installation, see the runbook vault-node-lost.md."
+        )
     node_id = identity.node_id
     # Two paths can lead to the same database, for example through a link.
     keeps_data = len(holders) == 2 and Path(holders[0], "vault.db").samefile(Path(holders[1], "vault.db"))

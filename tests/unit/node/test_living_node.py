@@ -86,8 +86,8 @@ def test_the_data_of_a_running_server_with_other_files_is_not_abandoned(check):
     assert "/data, and its node ID in the running server is 'a'" in refusal
 
 
-def test_data_without_a_configuration_has_an_unknown_id(check):
-    assert "'(unknown)'" in check("")
+def test_data_without_a_configuration_is_left_alone(check):
+    assert "no Raft storage" in check("")
 
 
 def test_the_id_can_be_in_the_environment_or_beside_the_data(check, tmp_path):
