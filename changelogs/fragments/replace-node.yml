@@ -5,3 +5,4 @@ minor_changes:
 bugfixes:
   - assess_vault - after a change of the nodes, the fix for an outdated kit no longer names the kit's own inventory.
   - recover_vault - on blank hosts that are not listed in alphabetical order, the wrong OpenBao node could be left without ``retry_join``.
+  - recover_vault - a rebuilt server whose unit has ``ProtectSystem=strict`` without ``PrivateTmp`` can now restore the snapshot.

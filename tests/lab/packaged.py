@@ -61,6 +61,8 @@ RestartSec=5
 [Install]
 WantedBy=multi-user.target
 """
+_STRICT = "[Service]\nProtectSystem=strict\nPrivateTmp=no\nReadWritePaths=/opt/vault/data /var/log /run/vault\n"
+"""With this drop-in, the server works, but cannot restore a snapshot."""
 _CONFIG = """\
 api_addr = "{balancer}"
 cluster_addr = "https://{host.address}:8201"
@@ -120,6 +122,7 @@ class PackagedWorld(World):
         return {
             "/usr/lib/systemd/system/vault.service": _UNIT,
             "/etc/systemd/system/vault.service.d/seal.conf": f"[Service]\nEnvironmentFile={TOKEN_FILE}\n",
+            "/etc/systemd/system/vault.service.d/strict.conf": _STRICT,
             "/etc/tmpfiles.d/vault.conf": "d /run/vault 0750 vault vault\n",
             "/etc/logrotate.d/vault": "/var/log/vault/*.log {\n  daily\n}\n",
             "/etc/vault.d/vault.env": "GOMAXPROCS=1\n",

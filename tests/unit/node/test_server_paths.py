@@ -329,6 +329,22 @@ def test_a_load_balancer_is_left_to_do(host, names, count):
     assert ["https://lb.example" in text for text in list_todo(plans.values())] == [True] * count
 
 
+def test_a_load_balancer_is_left_to_do_if_only_one_node_still_advertises_it(host):
+    saved = {"old": host.save('api_addr = "https://lb.example"'), "replaced": host.save()}
+    plans = plan_hosts(saved, [NewHost("a", "a"), NewHost("b", "b")], is_seal_lost=False)
+    assert ["https://lb.example" in text for text in list_todo(plans.values())] == [True]
+
+
+@pytest.mark.parametrize(
+    ("settings", "count"), [("", 1), ("PrivateTmp=no", 1), ("PrivateTmp=true", 0), ("ProtectSystem=full", 0)]
+)
+def test_a_hardened_server_gets_a_place_for_the_snapshot(host, settings, count):
+    saved = host.save("", f"ProtectSystem=strict\n{settings}")
+    plan = plan_hosts({"old": saved}, [NewHost("a", "a")], is_seal_lost=False)["a"]
+    (unit,) = select(plan["server"]["entries"], "unit")
+    assert unit["content"].count("ReadWritePaths=/tmp") == count
+
+
 def test_only_local_audit_receivers_are_reported():
     addresses = {"unix/": "/run/audit.sock", "local/": "127.0.0.1:9090", "remote/": "logs.example:9090"}
     devices = {name: {"type": "socket", "options": {"address": address}} for name, address in addresses.items()}

@@ -20,7 +20,7 @@ from ...vault.products import OPENBAO, variable_names
 from .rewrite_boot import add_boot_rules
 from .rewrite_config import WILDCARDS, Identity, is_omitted, read_config, rewrite_config
 from .rewrite_todo import iter_todo
-from .rewrite_unit import UnitRewriter
+from .rewrite_unit import UnitRewriter, allow_temporary_files
 
 _JOIN_CA = "custodes-join-ca.pem"
 _UNLISTED_KINDS = ("parent", "directory", "link", "system_ca")
@@ -195,6 +195,7 @@ class _Node:
             if entry["kind"] in ("unit", "environment", "script") and "content" in entry:
                 entry["content"] = rewrite_variables(entry["kind"], entry["content"], plan)
         self._notes += unit.notes
+        self._notes += allow_temporary_files(server)
         plan["todo"] += unit.todo
         plan["todo"] += add_boot_rules(server)
         server["names"] = self._list_names(shared_name)

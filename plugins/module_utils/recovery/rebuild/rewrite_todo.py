@@ -34,15 +34,21 @@ def iter_todo(saved: Mapping[str, SavedServer], source: str, *, is_seal_lost: bo
 
 def _find_front_url(saved: Mapping[str, SavedServer], source: str) -> str:
     """Return the api_addr of a server unless that is the node's own address."""
-    url, cluster_url = _read_urls(saved[source])
+    url = _read_urls(saved[source])[0]
     host = _get_host(url)
     if not host or is_loopback(host):
         return ""
-    of_peers = [_get_host(_read_urls(server)[0]) for name, server in saved.items() if name != source]
-    if of_peers:
-        return url if host in of_peers else ""
-    is_own = host in (source, _get_host(cluster_url)) or host.startswith(f"{source}.")
-    return "" if is_own else url
+    peers = {name: server for name, server in saved.items() if name != source}
+    is_shared = any(_get_host(_read_urls(server)[0]) == host for server in peers.values())
+    # If each node has a different unknown name, those are the nodes' aliases.
+    has_aliases = peers and not any(_advertises_itself(name, server) for name, server in peers.items())
+    is_own = has_aliases or _advertises_itself(source, saved[source])
+    return url if is_shared or not is_own else ""
+
+
+def _advertises_itself(name: str, server: SavedServer) -> bool:
+    host, cluster_host = map(_get_host, _read_urls(server))
+    return host in (name, cluster_host) or host.startswith(f"{name}.")
 
 
 def _read_urls(server: SavedServer) -> tuple[str, str]:

@@ -10,13 +10,28 @@ import re
 from collections.abc import Sequence
 
 from ...node import server_texts
-from ...node.saved_server import SavedServer
+from ...node.saved_server import SavedServer, select
 from ...node.server_paths import is_on_every_host
 
 _PATH_TEST = re.compile(r"(?:Condition|Assert)((?:Path|File|Directory)\w+)")
 _MET_BY_AN_ENTRY = ("PathExists", "PathIsDirectory", "PathIsReadWrite", "FileNotEmpty", "FileIsExecutable")
 _PATH_LIST = re.compile(r"(?:ReadWrite|ReadOnly|Inaccessible|Bind|BindReadOnly)(?:Paths|Directories)")
+_WRITABLE_TMP = ("ReadWritePaths", "/tmp")  # noqa: S108 - the default directory of Go
 _HOST_TESTS = ("ConditionHost", "AssertHost")
+
+
+def allow_temporary_files(server: SavedServer) -> list[str]:
+    """Let a hardened server write to /tmp, which it needs only for a restore. Return the note for the plan."""
+    units = select(server["entries"], "unit")
+    directives = [pair for unit in units for pair in server_texts.iter_directives(unit["content"])]
+    settings = dict(directives)
+    is_private = settings.get("PrivateTmp", "").lower() not in ("", "no", "false", "off", "0")
+    if settings.get("ProtectSystem") != "strict" or is_private or _WRITABLE_TMP in directives:
+        return []
+    # PrivateTmp would hide a socket that the server uses there.
+    directive = "=".join(_WRITABLE_TMP)
+    units[-1]["content"] += f"\n[Service]\n{directive}\n"
+    return [f"The unit gets {directive}, because the server needs a temporary file to restore a snapshot."]
 
 
 class UnitRewriter:
