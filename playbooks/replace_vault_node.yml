@@ -8,6 +8,8 @@
 # It restores nothing, and restarts no living node. If it fails or is killed, run it again. --check shows the plan.
 #
 # vault_replace_confirm  IDs of the peers to remove, for a run without a terminal. If no peer is lost, the name of the new host.
+# vault_server_tls_cert  File on the controller with the new node's certificate. Default: the cluster's own PKI signs one.
+# vault_server_tls_key  File with its private key. Default: the certificate's file.
 #
 # The other variables are those of recover_vault.
 
