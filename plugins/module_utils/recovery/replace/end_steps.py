@@ -22,6 +22,8 @@ def finish(context: Context) -> None:
         raise RecoveryError(f"{progress.host} is a voter, but its agent or the kit is not ready. {takeover['problem']}")
     todo = [*context.journal.get(RebuildRun).plans[progress.host]["todo"], *takeover["notes"]]
     todo.append(f"Add {progress.host} to DNS, the load balancer, the monitoring and your own inventory.")
+    if context.journal.get(RebuildRun).plans[progress.host]["server"]["tls"]:
+        todo.append("Set up the renewal of its certificate.")
     todo.append("Run protect-vault.yml, which destroys the backup login of a lost host.")
     version = read_health(context.client(context.nodes[-1])).version
     if parse_version(version) != parse_version(progress.version):

@@ -183,16 +183,23 @@ def join(context: Context) -> None:
             context.warn(f"{problem} The leader is {leader.connection.url}.")
         if context.run.key_threshold:
             unseal_node(context, node.connection.url, None)
-        wait_for([node], "serving", timeout)
+        _await_service(node, timeout)
         _await_vote(context, node)
     except (VaultError, RecoveryError) as error:
         plan = rebuild.plans[host]
         raise RecoveryError(
             f"Cannot make {host} a voter. {error} To join, it needs the cluster's seal key or key shares, and the "
-            f"living nodes must reach it at {get_raft_address(plan)}. For the cause, "
-            f"run 'journalctl -u {plan['server']['service']}' there."
+            f"living nodes must reach it at {get_raft_address(plan)}. For the cause, run 'journalctl -u "
+            f"{plan['server']['service']}' there and on the leader {leader.connection.url}. The cluster may already "
+            "list it as a peer."
         ) from error
     context.record("Join the new node", node_id=host)
+
+
+def _await_service(node: VaultClient, timeout: float) -> None:
+    """The error of `wait_for` would report an outage of the whole cluster."""
+    if problem := _poll(lambda: "; ".join(read_cluster([node], "serving").waiting_for), timeout):
+        raise RecoveryError(f"After {timeout:g} s, the new node does not serve: {problem.rstrip('.')}.")
 
 
 def _await_vote(context: Context, node: VaultClient) -> None:

@@ -82,7 +82,10 @@ def _choose_new_host(surveys: Mapping[str, Survey]) -> str:
     candidates = blank or begun
     if not candidates:
         evidence = "; ".join(f"on {host}, {found['evidence']}" for host, found in surveys.items())
-        raise refuse(f"No host is blank: {evidence}. {_INVENTORY} {_BY_HAND}")
+        raise refuse(
+            f"No host is blank: {evidence}. If 'operator raft autopilot state' lists only healthy voters, and all of "
+            "these hosts, nothing is left to replace. Otherwise, see the runbook vault-node-lost.md."
+        )
     if len(blank) == len(surveys):
         raise refuse("All hosts are blank. Add the living nodes. If no node has its data, use recover-vault.yml.")
     if len(candidates) > 1:
