@@ -41,9 +41,10 @@ class ActionModule(Action):
             written = kit.write(plan["kit_password"], options, check_mode=check_mode)
         except CustodesError as error:
             message = hide(str(error), plan, [plan["kit_password"], list_login_secrets(plan["connection"])])
-            Display().warning(f"The kit lacks the current servers. {message}")
-            return {"changed": False}
+            problem = f"The kit lacks the current servers. {message}"
+            Display().warning(problem)
+            return {"changed": False, "problem": problem}
         for gap in saved.list_gaps():
             Display().warning(f"The saved servers are not complete. A recovery leaves this step to you: {gap}")
         record["cluster_id"] = options["cluster_id"]
-        return {"changed": written["changed"], "notes": written["notes"], "record": record}
+        return {"changed": written["changed"], "notes": written["notes"], "record": record, "unsaved": saved.unsaved}

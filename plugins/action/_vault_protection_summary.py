@@ -88,7 +88,7 @@ class ActionModule(Action):
         kit = CurrentKit(self._templar, self._variables, plan.kit_directory)
         options, of_namespace = self._add_namespace(kit.path)
         result = kit.write(plan.kit_password, options, check_mode=self._task.check_mode)
-        earlier = self._variables.get("__save_servers_written", {}).get("notes", ())
+        earlier = self._variables.get(Registered.SERVERS.value, {}).get("notes", ())
         notes = [*kit.advise_on_copies(plan.kit_password, plan.kit_before), *earlier, *result["notes"], *of_namespace]
         return {**result, "notes": list(dict.fromkeys(notes))}
 

@@ -160,7 +160,8 @@ class ActionModule(Action):
         installed = {host: to_plain(Registered.INSTALL.read(self._variables, host)) for host in hosts}
         if "snapshot" in prepared:
             installed = {"localhost": prepared}
-        return {"changed": False, **summarize_takeover(prepared, installed)._asdict()}
+        servers = to_plain(Registered.SERVERS.read(self._variables, "localhost"))
+        return {"changed": False, **summarize_takeover(prepared, installed, servers)._asdict()}
 
 
 def _update(kit: CurrentKit, password: str, options: Mapping[str, Any]) -> dict[str, Any]:

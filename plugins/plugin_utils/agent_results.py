@@ -23,6 +23,7 @@ class Registered(Enum):
     INSTALL = "__vault_snapshot_install"
     VERIFY = "__vault_snapshot_verify"
     TAKEOVER = "__vault_takeover_prepared"
+    SERVERS = "__save_servers_written"
 
     def read(self, task_vars: Mapping[str, Any], host: str) -> Mapping[str, Any]:
         """Return the result of a host, or {} if the host has not run the step."""

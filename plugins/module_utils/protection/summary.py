@@ -50,9 +50,9 @@ def _list_log_proofs(verified: Results) -> list[Mapping[str, Any]]:
     return verdicts
 
 
-def summarize_takeover(prepared: Mapping[str, Any], installed: Results) -> TakeoverSummary:
-    """Return the outcome, from the result of the controller's task and those of the hosts."""
-    problems = [prepared.get("msg") if prepared.get("failed") else prepared.get("problem")]
+def summarize_takeover(prepared: Mapping[str, Any], installed: Results, servers: Mapping[str, Any]) -> TakeoverSummary:
+    """Return the outcome, from the results of the controller's two tasks and those of the hosts."""
+    problems = [task.get("msg" if task.get("failed") else "problem") for task in (prepared, servers)]
     failed = [host for host, result in installed.items() if "snapshot" not in result]
     problems += [f"Cannot set up the agent on {host}: {installed[host].get('msg')}" for host in failed]
     snapshot = max((result.get("snapshot", "") for result in installed.values()), default="")
@@ -60,7 +60,8 @@ def summarize_takeover(prepared: Mapping[str, Any], installed: Results) -> Takeo
         problems.append("The agents are installed, but none has stored a snapshot.")
     # The recovery has changed much, even if the step with this message has not.
     problem = " ".join(filter(None, problems)).replace(" Nothing was changed.", "")
-    return TakeoverSummary(snapshot, problem, [*prepared.get("notes", ()), *_describe_obstacles(installed)])
+    unsaved = [f"The kit lacks the server of {host}. {reason}" for host, reason in servers.get("unsaved", {}).items()]
+    return TakeoverSummary(snapshot, problem, [*prepared.get("notes", ()), *unsaved, *_describe_obstacles(installed)])
 
 
 def _describe_obstacles(installed: Results) -> list[str]:

@@ -76,5 +76,16 @@ def test_the_provers_run_the_test_and_only_one_gets_the_key_shares(proof, instal
     ],
 )
 def test_a_takeover_needs_every_agent_and_a_snapshot(prepared, installed, snapshot, has_problem):
-    summary = summarize_takeover(prepared, installed)
+    summary = summarize_takeover(prepared, installed, {})
     assert (summary.snapshot, bool(summary.problem)) == (snapshot, has_problem)
+
+
+@pytest.mark.parametrize("servers", [{"problem": "No space"}, {"failed": True, "msg": "No space"}])
+def test_a_takeover_is_incomplete_if_the_kit_lacks_the_new_servers(servers):
+    assert "No space" in summarize_takeover({}, {"a": {"snapshot": "new"}}, servers).problem
+
+
+def test_a_takeover_names_a_server_that_it_could_not_save():
+    [note] = summarize_takeover({}, {"a": {"snapshot": "new"}}, {"unsaved": {"node-4": "It has no unit."}}).notes
+    assert "node-4" in note
+    assert "It has no unit." in note

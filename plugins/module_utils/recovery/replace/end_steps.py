@@ -32,7 +32,7 @@ def finish(context: Context) -> None:
         f"{progress.host} has joined the cluster at {context.nodes[-1]}.",
         f"Removed peers: {', '.join(progress.lost) or 'none in this run'}.",
         _describe_tolerance(context),
-        f"The store has the new snapshot {takeover['snapshot']}, and the kit describes today's nodes.",
+        f"The store has the new snapshot {takeover['snapshot']}, and the kit's inventory has today's nodes.",
         "Left to do:",
     ]
     context.say(context.clean(lines + [f"  - {item}" for item in todo]))
