@@ -12,6 +12,8 @@ import shutil
 import subprocess
 import time
 from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import IO, Any, ClassVar, Optional
 
@@ -111,6 +113,13 @@ class Kubectl:
         except DataError as error:
             raise self.make_error(("get", *arguments), f"the response is not valid, because {error}") from None
 
+    def describe_place(self) -> str:
+        """Return the namespace and the context. In a pod, kubectl has no context."""
+        context = self.context
+        with suppress(KubectlError):
+            context = context or self.run("config", "current-context").strip()
+        return f"the namespace {self.namespace}" + (f" of the context {context}" if context else "")
+
     def make_error(self, arguments: tuple[str, ...], output: str) -> KubectlError:
         """Return the error for the output of a failed command."""
         text, reason, advice = explain_failure(output, self.role)
@@ -120,6 +129,12 @@ class Kubectl:
             f"{text.rstrip('.?')}.{advice}",
             reason,
         )
+
+
+def ask_to_apply(ask: Callable[[str], Optional[str]], objects: str, place: str) -> bool:
+    """Return whether the operator agrees. `ask` returns None if there is no terminal, which means no."""
+    answer = ask(f"Apply {objects} in {place}? With no, this only writes its files (yes/no)") or ""
+    return answer.strip().lower() in ("y", "yes")
 
 
 def explain_failure(output: str, role: str) -> tuple[str, str, str]:

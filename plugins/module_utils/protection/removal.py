@@ -19,7 +19,7 @@ from .nodes import Host
 from .observation import check_hosts, check_namespace
 from .pods import job
 from .pods.manifest import NAME
-from .pods.target import describe_place, open_for_cronjob
+from .pods.target import open_for_cronjob
 from .questions import confirm
 from .run import Run
 from .settings import to_bool
@@ -90,7 +90,7 @@ def _add_cronjob(removal: Removal, run: Run) -> list[str]:
     removal.resources = installed
     if installed and f"secret/{NAME}" not in installed:
         removal.notes.append("The CronJob's Secret stays, because it may be your own. Delete it if nothing needs it.")
-    return [f"Delete in {describe_place(kubectl)}: {', '.join(installed)}"] if installed else []
+    return [f"Delete in {kubectl.describe_place()}: {', '.join(installed)}"] if installed else []
 
 
 def _is_marked(client: VaultClient, table: str, mount: str) -> bool:

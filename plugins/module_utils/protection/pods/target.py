@@ -6,13 +6,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any
 
 from ...backup.objective import Deployed
 from ...base.errors import KubectlError, ProtectionError
-from ...net.kubectl import Kubectl
+from ...net.kubectl import Kubectl, ask_to_apply
 from ...stores.spec import StoreSpec
 from ..declaration import Options
 from ..questions import Interview
@@ -61,18 +61,10 @@ def open_for_cronjob(run: Run) -> Kubectl:
     return open_kubectl(run.admin["kubernetes"], run.merge_cronjob().get("vault_snapshot_kubernetes_namespace"))
 
 
-def describe_place(kubectl: Kubectl) -> str:
-    """Return the namespace and the context. In a pod, kubectl has no context."""
-    context = kubectl.context
-    with suppress(KubectlError):
-        context = context or kubectl.run("config", "current-context").strip()
-    return f"the namespace {kubectl.namespace}" + (f" of the context {context}" if context else "")
-
-
 def choose_target(run: Run, interview: Interview, stores: Sequence[StoreSpec]) -> Target:
     """Return the facts and the user's answers. Raises CustodesError."""
     kubectl = open_for_cronjob(run)
-    place = describe_place(kubectl)
+    place = kubectl.describe_place()
     applies = _ask_to_apply(run, interview, place)
     stores = list(stores) + run.list_own_destinations()
     warnings = _check_chart_agent(kubectl, run.admin["kubernetes"], stores)
@@ -101,9 +93,7 @@ def _ask_to_apply(run: Run, interview: Interview, place: str) -> bool:
         return to_bool(run.settings.apply)
     if run.check_mode:
         return True
-    question = f"Apply the snapshot CronJob in {place}? With no, this only writes its files (yes/no)"
-    answer = interview.ask(question, is_secret=False) or ""
-    return answer.lower() in ("y", "yes")
+    return ask_to_apply(partial(interview.ask, is_secret=False), "the snapshot CronJob", place)
 
 
 def _check_chart_agent(kubectl: Kubectl, pods: Mapping[str, str], stores: Sequence[StoreSpec]) -> list[str]:
