@@ -7,6 +7,17 @@ from __future__ import annotations
 
 from typing import Any
 
+Object = dict[str, Any]
+
+CANNOT_START = (
+    "ErrImagePull",
+    "ImagePullBackOff",
+    "ErrImageNeverPull",
+    "InvalidImageName",
+    "CreateContainerConfigError",
+)
+"""The reasons of a waiting container that need an operator."""
+
 
 def get_field(value: Any, *keys: str) -> Any:
     """Return a nested field, or None. The API server omits empty fields, and a controller adds the status later."""
@@ -23,3 +34,14 @@ def get_condition(resource: Any, kind: str) -> Any:
 def get_phase(pod: Any) -> str:
     """Return the phase of a pod, Terminating if it is being deleted, or an empty string if it has no status."""
     return "Terminating" if get_field(pod, "metadata", "deletionTimestamp") else get_field(pod, "status", "phase") or ""
+
+
+def get_container_state(pod: Object, name: str) -> Object:
+    """Return the first container's state of this name, such as ``waiting``, or an empty dictionary."""
+    statuses = pod.get("status", {}).get("containerStatuses", ())
+    return next((one["state"][name] for one in statuses if name in one["state"]), {})
+
+
+def describe_state(state: Object) -> str:
+    """Return the reason and the message of a state, a condition or an event."""
+    return ": ".join(state[key] for key in ("reason", "message") if state.get(key))

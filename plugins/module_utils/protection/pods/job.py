@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import base64
 import json
 import re
 import time
@@ -15,8 +14,9 @@ from contextlib import suppress
 from ...base.command_output import hide_in_output
 from ...base.errors import KubectlError, ProtectionError
 from ...base.text import escape_line
-from ...base.untrusted import DataError, load_json
 from ...net.kubectl import Kubectl
+from ...net.kubectl_objects import apply_objects, list_objects, send_objects
+from ...net.kubernetes_objects import CANNOT_START, describe_state, get_container_state
 from .manifest import LABELS, NAME, Object, get_pod, get_volumes
 
 _SELECTOR = f"--selector=app.kubernetes.io/name={NAME}"
@@ -25,13 +25,6 @@ _TESTED = "custodes/tested-with"
 _WARNING_SECONDS = 20
 """Kubernetes also warns about conditions that pass, such as a Secret that the kubelet does not know yet."""
 _START_SECONDS = 600
-_CANNOT_START = (
-    "ErrImagePull",
-    "ImagePullBackOff",
-    "ErrImageNeverPull",
-    "InvalidImageName",
-    "CreateContainerConfigError",
-)
 _NEW_NODE = ("TriggeredScaleUp", "Nominated")
 """The events of the Cluster Autoscaler and of Karpenter."""
 
@@ -70,14 +63,7 @@ def mark_untested(kubectl: Kubectl) -> None:
 def apply(kubectl: Kubectl, objects: Sequence[Object], *, check_mode: bool = False) -> bool:
     """Return whether an object has changed."""
     read_cronjob(kubectl)
-    secrets = [_encode(one) for one in objects if one["kind"] == "Secret"]
-    others = [one for one in objects if one["kind"] != "Secret"]
-    before = _send(kubectl, [*secrets, *others], "get", "--ignore-not-found")
-    command = ["apply", "--server-side", "--force-conflicts", f"--dry-run={'server' if check_mode else 'none'}"]
-    # The default manager takes over from an earlier `kubectl apply`, and would remove the user's keys from a Secret.
-    after = _send(kubectl, secrets, *command, "--field-manager=custodes")
-    after += _send(kubectl, others, *command)
-    return list(map(_get_content, before)) != list(map(_get_content, after))
+    return apply_objects(kubectl, objects, check_mode=check_mode)
 
 
 def run_job(kubectl: Kubectl) -> str:
@@ -87,7 +73,7 @@ def run_job(kubectl: Kubectl) -> str:
     spec = {**template, "backoffLimit": 0, "ttlSecondsAfterFinished": 3600}
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"generateName": f"{NAME}-now-"}, "spec": spec}
     mark_untested(kubectl)
-    name = _send(kubectl, [job], "create")[0]["metadata"]["name"]
+    name = send_objects(kubectl, [job], "create")[0]["metadata"]["name"]
     try:
         snapshot = _read_result(kubectl, _wait(kubectl, name))
     finally:
@@ -99,7 +85,7 @@ def run_job(kubectl: Kubectl) -> str:
 
 def prune(kubectl: Kubectl) -> bool:
     """Delete our ConfigMaps that neither the CronJob nor an unfinished Job mounts. Return whether there were any."""
-    users = [read_cronjob(kubectl), *(job for job in _list(kubectl, "jobs") if not _find_end(job))]
+    users = [read_cronjob(kubectl), *(job for job in list_objects(kubectl, "jobs") if not _find_end(job))]
     volumes = json.dumps([get_volumes(user) for user in users])
     outdated = [name for name in _list_configmaps(kubectl) if json.dumps(name.partition("/")[2]) not in volumes]
     delete(kubectl, outdated)
@@ -109,7 +95,7 @@ def prune(kubectl: Kubectl) -> bool:
 def list_installed(kubectl: Kubectl) -> list[str]:
     """Return our objects as KIND/NAME. A Secret or a service account without our label may be the user's."""
     names = [f"cronjob/{NAME}"] if read_cronjob(kubectl) else []
-    named = _list(kubectl, "secret,serviceaccount", NAME)
+    named = list_objects(kubectl, "secret,serviceaccount", NAME)
     ours = [one for one in named if LABELS.items() <= one["metadata"].get("labels", {}).items()]
     names += [f"{one['kind'].lower()}/{NAME}" for one in ours]
     return [*names, *_list_configmaps(kubectl)]
@@ -125,22 +111,22 @@ def _wait(kubectl: Kubectl, job: str) -> Object:
     """Return the pod when it has ended. Kubernetes ends a running pod at the deadline of the Job."""
     started_at = calm_at = time.monotonic()
     while True:
-        pod = next(iter(_list(kubectl, "pods", f"--selector=job-name={job}")), {})
+        pod = next(iter(list_objects(kubectl, "pods", f"--selector=job-name={job}")), {})
         phase = pod.get("status", {}).get("phase")
         if phase in ("Succeeded", "Failed"):
             return pod
         if not pod:
             _require_active(kubectl, job)
         if phase != "Running":
-            waiting = _get_state(pod, "waiting")
+            waiting = get_container_state(pod, "waiting")
             warning, expects_node = _read_events(kubectl, pod["metadata"]["name"] if pod else job)
             now = time.monotonic()
             if expects_node or not warning:
                 calm_at = now
-            if waiting.get("reason") in _CANNOT_START:
-                raise _make_error(kubectl, "cannot start", _describe(waiting))
+            if waiting.get("reason") in CANNOT_START:
+                raise _make_error(kubectl, "cannot start", describe_state(waiting))
             if now - calm_at > _WARNING_SECONDS or now - started_at > _START_SECONDS:
-                reason = _describe(warning or waiting) or "Kubernetes reports no reason"
+                reason = describe_state(warning or waiting) or "Kubernetes reports no reason"
                 raise _make_error(kubectl, f"has not started after {now - started_at:.0f} s", reason)
         time.sleep(1)
 
@@ -149,12 +135,12 @@ def _require_active(kubectl: Kubectl, name: str) -> None:
     job = kubectl.get("job", name, schema=dict)
     end = _find_end(job) if job else {"reason": "the Job was deleted"}
     if end:
-        raise _make_error(kubectl, "has ended without a pod", _describe(end))
+        raise _make_error(kubectl, "has ended without a pod", describe_state(end))
 
 
 def _read_events(kubectl: Kubectl, name: str) -> tuple[Object, bool]:
     """Return an object's last event if it is a warning, and whether an autoscaler adds a node for the object."""
-    events = _list(kubectl, "events", f"--field-selector=involvedObject.name={name}")
+    events = list_objects(kubectl, "events", f"--field-selector=involvedObject.name={name}")
     events = [event for event in events if event.get("reason") != "NotTriggerScaleUp"]
     warning = events[-1] if events and events[-1].get("type") == "Warning" else {}
     return warning, any(event.get("reason") in _NEW_NODE for event in events)
@@ -168,7 +154,7 @@ def _read_result(kubectl: Kubectl, pod: Object) -> str:
     stored = re.search(r"(?m)^Snapshot (\S+): ", log)
     if stored and pod["status"]["phase"] == "Succeeded":
         return stored[1]
-    reason = _describe(pod["status"]) or _describe(_get_state(pod, "terminated"))
+    reason = describe_state(pod["status"]) or describe_state(get_container_state(pod, "terminated"))
     raise _make_error(kubectl, "has not reported a valid snapshot", f"{reason}. Its log: {log or 'empty'}")
 
 
@@ -179,52 +165,11 @@ def _make_error(kubectl: Kubectl, outcome: str, reason: str) -> ProtectionError:
     return ProtectionError(f"The CronJob {kubectl.namespace}/{NAME} is applied, but its Job {outcome}: {text}.")
 
 
-def _describe(state: Object) -> str:
-    return ": ".join(state[key] for key in ("reason", "message") if state.get(key))
-
-
-def _get_state(pod: Object, name: str) -> Object:
-    statuses = pod.get("status", {}).get("containerStatuses", ())
-    return next((one["state"][name] for one in statuses if name in one["state"]), {})
-
-
 def _find_end(job: Object) -> Object:
     conditions = job["status"].get("conditions", ())
     return next((one for one in conditions if one["type"] in ("Complete", "Failed") and one["status"] == "True"), {})
 
 
-def _encode(secret: Object) -> Object:
-    """With stringData, server-side apply would never remove a key that is no longer used."""
-    encoded = dict(secret)
-    data = {key: base64.b64encode(text.encode()).decode() for key, text in encoded.pop("stringData", {}).items()}
-    return {"data": data, **encoded}
-
-
-def _get_content(resource: Object) -> Object:
-    return {key: value for key, value in resource.items() if key not in ("metadata", "status")}
-
-
 def _list_configmaps(kubectl: Kubectl) -> list[str]:
     names = kubectl.run("get", "configmaps", _SELECTOR, "--output=name").split()
     return [name for name in names if re.fullmatch(rf"configmap/{NAME}-[0-9a-f]{{10}}", name)]
-
-
-def _list(kubectl: Kubectl, *arguments: str) -> list[Object]:
-    return _request(kubectl, "get", *arguments, "--ignore-not-found")
-
-
-def _send(kubectl: Kubectl, objects: Sequence[Object], *command: str) -> list[Object]:
-    if not objects:
-        return []
-    request = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
-    return _request(kubectl, *command, "--filename=-", stdin=request)
-
-
-def _request(kubectl: Kubectl, *command: str, stdin: str = "") -> list[Object]:
-    """Return the objects of the response."""
-    text = kubectl.run(*command, "--output=json", stdin=stdin, timeout=120, is_secret=True)
-    try:
-        response = load_json(text, dict, max_bytes=2**24) if text.strip() else {"items": []}
-    except DataError as error:
-        raise kubectl.make_error(command, f"the response is not valid, because {error}") from None
-    return list(response.get("items", [response]))
