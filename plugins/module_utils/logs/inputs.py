@@ -136,7 +136,7 @@ def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any
     # rotation.keep_positions() sets `state`.
     state = spec.get("state") or get_state_path(path, options)
     # Do not ship Fluent Bit's own messages: in an outage, they would fill the queue.
-    exclude = [f"{options['local_file']['path']}/*", *(["*_fluent-bit-*.log"] if kind == "containers" else [])]
+    exclude = [f"{options['local_file']['path']}/*", *(["*_*_fluent-bit-*.log"] if kind == "containers" else [])]
     exclude += [str(spec["exclude"])] if spec.get("exclude") else []
     exclude += [*UNREADABLE, *exclude_gzip(path), *spec.get("rotated", [])] if kind == "files" else []
     # rotation.render_script() creates these links.
