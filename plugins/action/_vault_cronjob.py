@@ -15,8 +15,6 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import owned_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.merge import drop_role_defaults
@@ -32,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file
     build_objects,
     format_manifest,
     read_manifest,
+    write_file,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_task_variables, to_plain
 
@@ -78,13 +77,7 @@ class ActionModule(Action):
         return self._write(cronjob.settings.manifest, format_manifest(objects), 0o644)
 
     def _write(self, path: str, text: str | None, mode: int) -> bool:
-        """Return whether the file changes. Without a text, it is removed. Raises FileError."""
-        path, wanted = controller_path(path), None if text is None else owned_files.Content(text.encode(), mode)
-        found = owned_files.read(path)
-        has_changed = wanted != (found and owned_files.Content(found.data, found.mode))
-        if has_changed and not self._task.check_mode:
-            owned_files.put(path, wanted)
-        return has_changed
+        return write_file(path, text, mode, check_mode=self._task.check_mode)
 
     def _protect(self, cronjob: CronJob, work: Mapping[str, Any]) -> Result:
         objects = build_objects(cronjob.settings)

@@ -16,6 +16,7 @@ from typing import Any
 import yaml
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import owned_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import PYTHON, Manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import PodSettings
@@ -83,3 +84,13 @@ def read_manifest(path: str) -> list[dict[str, Any]]:
     with suppress(OSError, ProtectionError):
         return parse_manifest(Path(controller_path(path)).read_text(encoding="utf-8", errors="replace"))
     return []
+
+
+def write_file(path: str, text: str | None, mode: int, *, check_mode: bool) -> bool:
+    """Return whether the file changes. Without a text, it is removed. Raises FileError."""
+    path, wanted = controller_path(path), None if text is None else owned_files.Content(text.encode(), mode)
+    found = owned_files.read(path)
+    has_changed = wanted != (found and owned_files.Content(found.data, found.mode))
+    if has_changed and not check_mode:
+        owned_files.put(path, wanted)
+    return has_changed
