@@ -6,7 +6,8 @@
 # At the end, playbooks/prove_log_pipeline.yml logs one line on every host, and searches for it in every backend. The
 # header of that file describes the log_pipeline_* variables.
 #
-# If fluent_bit_manifest is set, the playbook only writes the ConfigMap for Kubernetes. It contacts no host, and skips verification.
+# With -e fluent_bit_kubernetes=NAMESPACE, the playbook contacts no host. It configures Fluent Bit's Helm chart, and verifies
+# delivery if the chart is installed. With only fluent_bit_manifest, it writes a ConfigMap, and skips verification.
 #
 # With -e fluent_bit_state=absent, the playbook removes the pipeline and skips verification.
 #
@@ -20,7 +21,9 @@
     - name: Check the selected hosts and tags
       custodes.security_dr._check_selection:
         allow_tags: true
-        any_host_in: ["{{ 'localhost' if hostvars['localhost'].fluent_bit_manifest | default('') else log_pipeline_hosts | default('all') }}"]
+        any_host_in: ["{{ 'localhost' if __log_pipeline_in_pods else log_pipeline_hosts | default('all') }}"]
+      vars:
+        __log_pipeline_in_pods: "{{ hostvars['localhost'].fluent_bit_kubernetes | default('') or hostvars['localhost'].fluent_bit_manifest | default('') }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       tags: always
@@ -29,9 +32,10 @@
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: >-
     {{ 'localhost' if fluent_bit_manifest | default(hostvars['localhost'].fluent_bit_manifest) | default('')
+    or fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('')
     else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}
   strategy: ansible.builtin.linear
-  become: "{{ not fluent_bit_manifest | default('') }}"
+  become: "{{ not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('') }}"
   vars:
     __log_pipeline_query_host: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
     __log_pipeline_searches: "{{ lookup('custodes.security_dr._log_backends', 'searches', query_host=__log_pipeline_query_host) }}"
@@ -40,11 +44,13 @@
       ansible.builtin.fail:
         msg: "Cannot verify log delivery. {{ __log_pipeline_searches.problem }} Nothing was changed."
       when:
-        - fluent_bit_state | default('present') != 'absent' and not fluent_bit_manifest | default('')
+        - fluent_bit_state | default('present') != 'absent' and not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('')
         - __log_pipeline_searches.problem | length > 0
   roles:
     - role: custodes.security_dr.fluent_bit
 
 - name: Verify log delivery
   ansible.builtin.import_playbook: prove_log_pipeline.yml
-  when: fluent_bit_state | default('present') != 'absent' and not fluent_bit_manifest | default('')
+  when: >-
+    hostvars['localhost'].__fluent_bit_applied.is_installed | default(false)
+    or fluent_bit_state | default('present') != 'absent' and not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('')

@@ -13,6 +13,10 @@
 # log_pipeline_wait  seconds to wait for the line. Default: 30.
 # log_pipeline_query_host  the host that queries the backends. Default: localhost, the controller.
 #
+# With -e fluent_bit_kubernetes=NAMESPACE, a temporary pod on each node logs the line, and the controller queries the backends.
+#
+# log_pipeline_nodes  a label selector for the nodes to check. Default: all.
+#
 # The playbook writes one log line per host, and changes nothing else. If a line is missing, see docs/guides/logs.md.
 
 - name: Check that --limit includes all required hosts
@@ -23,14 +27,16 @@
     - name: Check the selected hosts and tags
       custodes.security_dr._check_selection:
         allow_tags: true
-        any_host_in: ["{{ log_pipeline_hosts | default('all') }}"]
+        any_host_in: ["{{ 'localhost' if hostvars['localhost'].fluent_bit_kubernetes | default('') else log_pipeline_hosts | default('all') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       tags: always
 
 - name: Verify log delivery from each host
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}"
+  hosts: >-
+    {{ '!all' if fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('')
+    else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -65,3 +71,15 @@
     - name: Show the delivery time for each backend
       ansible.builtin.debug:
         msg: "{{ __log_pipeline_result.summary }}"
+
+- name: Verify log delivery from each Kubernetes node
+  hosts: "{{ 'localhost' if fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('') else '!all' }}"
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Log a marker line on each node, and search for it in every backend
+      custodes.security_dr._log_pods:
+        step: prove
+        namespace: "{{ fluent_bit_kubernetes | string }}"
+        nodes: "{{ log_pipeline_nodes | default('') }}"
+        wait: "{{ log_pipeline_wait | default(30) }}"

@@ -29,11 +29,11 @@ options:
     description:
       - The first backend. Set either C(preset) or C(type), plus the connection settings.
       - C(preset) is V(grafana_cloud), V(axiom) or V(better_stack). C(type) is V(loki), V(http), V(es), V(opensearch) or
-        V(opentelemetry).
+        V(opentelemetry). V(http) sends a JSON array.
       - The connection settings are C(host), C(port), C(tls) (default V(true)), C(ca_file), C(user), C(token_env) (the
         name of an entry in O(secrets)), C(uri), C(compress) and C(queue_max_bytes).
       - C(uri) is the whole path of a request. For V(es) and V(opensearch), you can omit the final C(/_bulk).
-      - V(loki) also takes C(labels), C(hour_label) and C(tenant).
+      - V(loki) also takes C(labels), C(hour_label) and C(tenant), which sets the header C(X-Scope-OrgID).
         V(es) and V(opensearch) take C(index), which can contain a date such as C(%Y.%m.%d). V(http) takes C(time_key),
         and V(axiom) takes C(dataset). An option of another type causes a warning.
     type: dict

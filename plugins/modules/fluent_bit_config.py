@@ -80,7 +80,7 @@ options:
     description:
       - CA certificates in PEM, keyed by V(primary), V(secondary) or V(s3). The module writes them to
         O(config_directory), and uses them unless the output's C(ca_file) is an absolute path that exists on the host.
-      - Has no effect with O(manifest).
+      - With O(manifest), it has an effect only if O(namespace) is set.
     type: dict
     default: {}
     version_added: 1.3.0
@@ -112,6 +112,12 @@ options:
       - Path to a Kubernetes manifest. The module writes the configuration as a ConfigMap into this file, and changes
         nothing else. The pods must provide the secrets as environment variables.
     type: path
+  namespace:
+    description:
+      - Namespace of Fluent Bit's Helm chart. For the O(manifest) C(NAME.yaml), the module then also writes the
+        chart's values to C(NAME-values.json). They contain only the names of the O(secrets).
+    type: str
+    version_added: 1.3.0
   state:
     description:
       - V(absent) removes the files, and stops Fluent Bit if O(unit) is set. The queues and the local file are kept.
@@ -193,6 +199,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "binary": {"type": "path", "default": "/opt/fluent-bit/bin/fluent-bit"},
     "unit": {"type": "str"},
     "manifest": {"type": "path"},
+    "namespace": {"type": "str"},
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
 }
 
@@ -203,6 +210,7 @@ def main() -> None:
         SPEC,
         vault=False,
         required_if=[("state", "present", ("inputs", "primary", "secondary"))],
+        required_by={"namespace": "manifest"},
         mutually_exclusive=[("unit", "manifest")],
         earlier_keys=RESULTS["fluent_bit_config"],
     )

@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The ConfigMap of fluent_bit and the PrometheusRule, applied with the examples of the guides and with our Roles.
+"""The PrometheusRule, applied with the example of the guide and with our Roles.
 
-Fluent Bit and the Prometheus Operator do not run. The definition of the PrometheusRule accepts any fields.
+The Prometheus Operator does not run. The definition of the PrometheusRule accepts any fields.
 """
 
 from __future__ import annotations
@@ -30,7 +30,8 @@ def read_example(page: str) -> tuple[dict[str, Any], str]:
 
 def log_in(kubernetes: Kubernetes, namespace: str, account: str, *manifests: str) -> dict[str, str]:
     """Return the environment for a new account that has only the Roles in these manifests."""
-    roles = [yaml.safe_load((RBAC / manifest).read_text()) for manifest in manifests]
+    documents = [yaml.safe_load((RBAC / manifest).read_text()) for manifest in manifests]
+    roles = [role for document in documents for role in document.get("items", [document])]
     kubeconfig = kubernetes.write_kubeconfig(account, kubernetes.create_account(namespace, account, roles))
     return {**kubernetes.environment, "KUBECONFIG": str(kubeconfig)}
 
@@ -47,41 +48,6 @@ def assert_kubectl_applies(kubernetes: Kubernetes, manifest: Path) -> None:
     expected = yaml.safe_load(manifest.read_text())
     assert json.loads(annotation) == {**expected, "metadata": {**expected["metadata"], "annotations": {}}}
     assert len(annotation) < 2**17
-
-
-def test_config_map_of_fluent_bit(kubernetes: Kubernetes, tmp_path: Path) -> None:
-    variables, name = read_example("docs/guides/logs.md")
-    manifest, path = tmp_path / "manifest.yml", "/api/v1/namespaces/logging/configmaps/fluent-bit-config"
-    variables["fluent_bit_manifest"] = str(manifest)
-    kubernetes.send("POST", "/api/v1/namespaces", {"metadata": {"name": "logging"}})
-    refused = Playbook(variables, tmp_path / "run", None, name, log_in(kubernetes, "logging", "no-logs")).run("--check")
-    assert refused.rc != 0
-    assert 'cannot get resource "configmaps"' in refused.flat_output.replace("\\", "")
-
-    playbook = Playbook(
-        variables, tmp_path / "run", None, name, log_in(kubernetes, "logging", "logs", "fluent-bit.yml")
-    )
-    assert count_changes(playbook.run("--check")) == 2
-    assert not manifest.exists()
-    assert not kubernetes.send("GET", path).ok
-    assert count_changes(playbook.run()) == 2
-    data = kubernetes.request("GET", path)["data"]
-    assert data == yaml.safe_load(manifest.read_text())["data"]
-    assert count_changes(playbook.run("--check")) == 0
-
-    kubernetes.request("PATCH", path, {"data": {"fluent-bit.yaml": "edited by hand"}})
-    drift = playbook.run("--check", "--diff")
-    assert count_changes(drift) == 1
-    assert "edited by hand" not in drift.output
-    assert kubernetes.request("GET", path)["data"] != data
-    assert [count_changes(playbook.run()) for _run in range(2)] == [1, 0]
-    assert kubernetes.request("GET", path)["data"] == data
-
-    assert count_changes(playbook.run(fluent_bit_format="classic")) == 2
-    assert "fluent-bit.yaml" not in kubernetes.request("GET", path)["data"]
-    assert_kubectl_applies(kubernetes, manifest)
-    assert [count_changes(playbook.run(fluent_bit_state="absent")) for _run in range(2)] == [2, 0]
-    assert not kubernetes.send("GET", path).ok
 
 
 def test_prometheus_rule(kubernetes: Kubernetes, namespace: str, tmp_path: Path) -> None:

@@ -61,6 +61,7 @@ class Backend(NamedTuple):
     tenant: Optional[str] = None
     ca_cert: Optional[str] = None
     timeout: float = 10.0
+    connect: Optional[http_api.Connect] = None
 
     def __repr__(self) -> str:
         return f"<Backend {self.name}>"
@@ -399,7 +400,15 @@ def _fetch(
     verb, context = method or ("GET" if data is None else "POST"), _create_tls_context(backend)
     try:
         response = http_api.request(
-            verb, address, backend.timeout, MAX_RESPONSE, data, headers, context=context, use_proxy=True
+            verb,
+            address,
+            backend.timeout,
+            MAX_RESPONSE,
+            data,
+            headers,
+            context=context,
+            use_proxy=not backend.connect,
+            connect=backend.connect,
         )
     except transport.HttpError as error:
         raise LogsError(f"{_describe_backend(backend)} is not responding: {error.reason}.") from error

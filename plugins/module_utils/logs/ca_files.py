@@ -36,10 +36,10 @@ def read_certificates(outputs: Mapping[str, Any], resolve: Callable[[str], str])
     return certificates
 
 
-def use_copies(params: Mapping[str, Any], root: str) -> dict[str, Any]:
+def use_copies(params: Mapping[str, Any], root: str | None) -> dict[str, Any]:
     """Return the module's options with each copy's path in `ca_file`, and its content by path in `ca_copies`.
 
-    Raises LogsError.
+    `root` is None for a pod, whose files are not known. Raises LogsError.
     """
     offered = params.get("ca_certificates") or {}
     result = {**params, "ca_copies": {}}
@@ -48,7 +48,7 @@ def use_copies(params: Mapping[str, Any], root: str) -> dict[str, Any]:
             continue
         named = str(params[alias].get("ca_file"))
         # The controller may have other certificates at the same path, such as its own system bundle.
-        is_on_host = os.path.isabs(named) and os.path.lexists(root.rstrip("/") + named)
+        is_on_host = root is not None and os.path.isabs(named) and os.path.lexists(root.rstrip("/") + named)
         if is_on_host:
             continue
         if not _is_valid(offered[alias]):

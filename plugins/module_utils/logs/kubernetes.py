@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from typing import Any
 
@@ -13,6 +14,7 @@ from . import fluent_bit, listeners
 from .formats import PARSERS_FILE
 
 NAME, NAMESPACE = "fluent-bit-config", "logging"
+CONFIG_FILES = {"yaml": "fluent-bit.yaml", "classic": "fluent-bit.conf"}
 ALL_INTERFACES = "0.0.0.0"  # noqa: S104  # Prometheus and the probes reach the pod from outside.
 
 
@@ -45,10 +47,14 @@ def render_config_map(
 
     Raises LogsError.
     """
-    extension = "yaml" if config_format == "yaml" else "conf"
-    data = {f"fluent-bit.{extension}": fluent_bit.render(options, config_format)}
+    data = {CONFIG_FILES[config_format]: fluent_bit.render(options, config_format)}
     if config_format == "classic":
         data[PARSERS_FILE] = fluent_bit.render_parsers(options)
+    for path, certificates in options.get("ca_copies", {}).items():
+        data[os.path.basename(path)] = certificates
+    if namespace != NAMESPACE:
+        # Without quotes, a name such as 2024 is a number.
+        namespace = f'"{namespace}"'
     lines = ["apiVersion: v1", "kind: ConfigMap", "metadata:", f"  name: {name}", f"  namespace: {namespace}", "data:"]
     for key, text in data.items():
         # The first line of a YAML block sets the indentation of all its lines.

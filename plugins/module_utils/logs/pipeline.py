@@ -14,6 +14,7 @@ from ..base.redaction import find_inline_secrets, looks_like_token
 from ..base.secret_values import clean_secret
 from . import (
     ca_files,
+    chart,
     defaults,
     dry_run,
     fluent_bit,
@@ -54,7 +55,7 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
 
     Raises LogsError.
     """
-    secrets = _validate_secrets(params["secrets"])
+    secrets = validate_secrets(params["secrets"])
     if params["state"] == "absent":
         return _uninstall(params, run, check_mode, root)
     options, warnings = _prepare_options(params, secrets, root)
@@ -75,6 +76,8 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
 
     units = [file for file in files if file.path.endswith(".service")]
     environment = _build_placeholders(options) if params["manifest"] else secrets
+    if params.get("namespace"):
+        environment = chart.build_environment(options, secrets)
     installation = Installation(
         files, [*config, *units], params["binary"], environment, UNIT if has_unit else None, run, is_ready, root
     )
@@ -122,9 +125,12 @@ def _describe(installation: Installation, changes: Sequence[Change]) -> dict[str
 def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root: str) -> option_types.Converted:
     """Return the options for fluent_bit.build_sections(), and the warnings about them. Raises LogsError."""
     is_on_host = not params["manifest"]
+    is_for_chart = bool(params.get("namespace"))
     host_root = root if is_on_host else None
     if is_on_host:
         params = ca_files.use_copies(params, root)
+    elif is_for_chart:
+        params = ca_files.use_copies({**params, "config_directory": chart.CONFIG_DIRECTORY}, None)
     options, type_warnings = _build_options(_fill_in(params, defaults.choose(params, root)))
     preflight.validate_options(options, secrets if is_on_host else None, host_root)
     options, duplicate_warnings = rotation.exclude_rotated(options, host_root)
@@ -143,7 +149,10 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
         *snippet.warnings(own, sections["inputs"]),
         *preflight.proxy_warnings(secrets),
     ]
-    if not is_on_host:
+    if is_for_chart:
+        chart.check(options, params["namespace"], secrets)
+        warnings += chart.warn_of_unmounted(options)
+    elif not is_on_host:
         warnings += variables.warn_of_unknown(sections, [*secrets, *_build_placeholders(options)])
     return option_types.Converted(options, warnings)
 
@@ -203,7 +212,8 @@ def _reject_secrets(params: Mapping[str, Any]) -> None:
         )
 
 
-def _validate_secrets(secrets: Mapping[str, Any]) -> dict[str, str]:
+def validate_secrets(secrets: Mapping[str, Any]) -> dict[str, str]:
+    """Return the secrets that have a value, as text. Raises LogsError."""
     for name in secrets:
         if not option_types.VARIABLE_NAME.fullmatch(name):
             raise LogsError("The name of a secret is not a valid variable name: use letters, digits and _.")
@@ -231,8 +241,7 @@ def _plan_files(
 ) -> list[File]:
     """Return the files to write and to remove. Remove the unused format's files, or all files for state=absent."""
     if params["manifest"]:
-        absent = params["state"] == "absent"
-        return [File(params["manifest"], None if absent else kubernetes.render_config_map(options, params["format"]))]
+        return _plan_manifests(params, options, secrets)
     directory = params["config_directory"]
     # Write the configuration after the CA files and the secrets, because Fluent Bit needs them to connect.
     desired_files = [File(path, pem) for path, pem in options.get("ca_copies", {}).items()]
@@ -254,6 +263,22 @@ def _plan_files(
         *desired_files,
         *(File(path, None, secret=path.endswith(".env")) for path in managed_paths if path not in kept_paths),
     ]
+
+
+def _plan_manifests(params: Mapping[str, Any], options: Mapping[str, Any], secrets: Mapping[str, str]) -> list[File]:
+    """Return the ConfigMap, and for a namespace also the values of the chart."""
+    namespace = params.get("namespace")
+    config_map = values = None
+    if params["state"] == "present":
+        config_map = kubernetes.render_config_map(
+            options, params["format"], namespace=namespace or kubernetes.NAMESPACE
+        )
+    manifest = File(params["manifest"], config_map)
+    if not namespace:
+        return [manifest]
+    if config_map:
+        values = chart.render_values(options, params["format"], config_map, secrets)
+    return [manifest, File(chart.name_file(manifest.path, "values"), values)]
 
 
 def _get_local_address(options: Mapping[str, Any]) -> str:

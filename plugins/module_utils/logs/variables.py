@@ -54,6 +54,11 @@ def warn_of_unknown(sections: Mapping[str, Any], provided: Collection[str]) -> I
                 )
 
 
+def list_names(sections: Mapping[str, Any]) -> set[str]:
+    """Return the variables that the configuration uses."""
+    return {name for *_place, text in _list_values(sections) for name in VARIABLE.findall(text)}
+
+
 def _list_values(sections: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
     """Yield the kind of section, its alias, the option and the text of each value."""
     for kind, group in {**sections, "service": [sections["service"]]}.items():

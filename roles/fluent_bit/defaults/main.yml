@@ -59,7 +59,9 @@ fluent_bit_memory_max: 512M
 # Fluent Bit needs one file descriptor for each file that it reads, and up to 50,000 more in a long outage.
 fluent_bit_open_files: 65536
 
+# Namespace of Fluent Bit's Helm chart. If it is set, the role changes no host. It writes the ConfigMap and the chart's values.
+fluent_bit_kubernetes: ""
 # Path on the controller where the role writes the configuration as a ConfigMap. If this option is set, the role does not change any host.
 fluent_bit_manifest: ""
-# Whether to also apply the ConfigMap from the controller, using the kubernetes.core collection.
+# Whether to apply the objects with kubectl. Otherwise, the role asks if fluent_bit_kubernetes is set.
 fluent_bit_manifest_apply: false

@@ -119,8 +119,8 @@ argument_specs:
         default: ""
       fluent_bit_binary:
         description: >-
-          Path to the Fluent Bit binary, which is also used to validate the configuration. If O(fluent_bit_manifest) is
-          set, this is a path on the controller.
+          Path to the Fluent Bit binary, which is also used to validate the configuration. For Kubernetes,
+          this is a path on the controller.
         type: path
         default: /opt/fluent-bit/bin/fluent-bit
       fluent_bit_config_directory:
@@ -135,11 +135,18 @@ argument_specs:
         description: Maximum number of open files. Sets the systemd option C(LimitNOFILE).
         type: int
         default: 65536
+      fluent_bit_kubernetes:
+        description: >-
+          Namespace of Fluent Bit's Helm chart. If it is set, no host is changed. The role writes the ConfigMap, by default to C(fluent-bit.yaml),
+          and the chart's values. It asks before it applies the ConfigMap and the Secret in kubectl's current context, and restarts outdated pods.
+        type: str
+        default: ""
+        version_added: 1.3.0
       fluent_bit_manifest:
         description: Path on the controller where the role writes the configuration as a ConfigMap. If this option is set, no host is changed.
         type: str
         default: ""
       fluent_bit_manifest_apply:
-        description: Whether to also apply the ConfigMap from the controller, using C(kubernetes.core). Check mode then compares it with the cluster.
+        description: Whether to apply the objects with kubectl, without asking. Check mode then compares them with the cluster.
         type: bool
         default: false

@@ -7,11 +7,13 @@
   become: false
   run_once: true
 
-- name: Write the ConfigMap
+- name: Write the ConfigMap and the values of the chart
   custodes.security_dr.fluent_bit_config:
     inputs: "{{ fluent_bit_inputs }}"
     primary: "{{ fluent_bit_primary }}"
     secondary: "{{ fluent_bit_secondary }}"
+    secrets: "{{ fluent_bit_secrets if __fluent_bit_for_chart else {} }}"
+    ca_certificates: "{{ lookup('custodes.security_dr._log_backends', 'certificates').value }}"
     redact: "{{ fluent_bit_redact }}"
     snippet: "{{ fluent_bit_snippet }}"
     s3: "{{ fluent_bit_s3 }}"
@@ -25,12 +27,21 @@
     format: "{{ fluent_bit_format }}"
     binary: "{{ fluent_bit_binary }}"
     manifest: "{{ __fluent_bit_manifest }}"
+    namespace: "{{ fluent_bit_kubernetes | string if __fluent_bit_for_chart else omit }}"
     state: "{{ fluent_bit_state }}"
   register: __fluent_bit_rendered
   delegate_to: localhost
   become: false
   run_once: true
 
-- name: Apply or remove the ConfigMap
-  ansible.builtin.include_tasks: apply.yml
-  when: fluent_bit_manifest_apply | bool
+- name: Apply or remove the objects, and restart outdated pods
+  custodes.security_dr._log_pods:
+    step: "{{ fluent_bit_state }}"
+    namespace: "{{ fluent_bit_kubernetes | default('', true) | string }}"
+    manifest: "{{ __fluent_bit_manifest }}"
+    apply: "{{ fluent_bit_manifest_apply }}"
+  register: __fluent_bit_applied
+  delegate_to: localhost
+  become: false
+  run_once: true
+  when: __fluent_bit_for_chart or fluent_bit_manifest_apply | bool

@@ -16,7 +16,8 @@ __fluent_bit_repositories:
 __fluent_bit_release: "{{ ansible_facts['os_family'] }} {{ ansible_facts['distribution_major_version'] }}"
 __fluent_bit_repository_directory: "{{ __fluent_bit_repositories.get(ansible_facts['distribution'], __fluent_bit_repositories.get(__fluent_bit_release, '')) }}"
 __fluent_bit_config_file: "{{ fluent_bit_config_directory }}/custodes.{{ 'yaml' if fluent_bit_format == 'yaml' else 'conf' }}"
-__fluent_bit_on_hosts: "{{ fluent_bit_manifest | length == 0 }}"
+__fluent_bit_for_chart: "{{ fluent_bit_kubernetes is truthy }}"
+__fluent_bit_on_hosts: "{{ fluent_bit_manifest | length == 0 and not __fluent_bit_for_chart }}"
 __fluent_bit_low_ports: "{{ fluent_bit_inputs | selectattr('port', 'defined') | map(attribute='port') | map('int', 1024) | select('lt', 1024) | list }}"
 __fluent_bit_needs_timer: "{{ fluent_bit_state == 'present' and fluent_bit_dead_letter_max_bytes | int > 0 }}"
 __fluent_bit_local_file: >-
@@ -26,7 +27,7 @@ __fluent_bit_local_file: >-
     'keep': fluent_bit_local_keep | int,
   } }}
 # Relative to the directory where you run ansible-playbook.
-__fluent_bit_manifest: "{{ fluent_bit_manifest | custodes.security_dr.controller_path }}"
+__fluent_bit_manifest: "{{ fluent_bit_manifest | default('fluent-bit.yaml', true) | custodes.security_dr.controller_path }}"
 __fluent_bit_derived_indices: "{{ lookup('custodes.security_dr._log_backends', 'indices') }}"
 # A task with run_once only has the variables of the first host, but groups may use different indices.
 __fluent_bit_indices: >-

@@ -1,0 +1,173 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Apply Fluent Bit's configuration in Kubernetes, and verify the delivery from each node."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+from collections.abc import Mapping
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import (
+    chart,
+    daemon_set,
+    kubernetes,
+    marker_pods,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import Backend
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.pipeline import validate_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl, ask_to_apply
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl_objects import apply_objects
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest, write_file
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, to_plain
+
+Result = dict[str, Any]
+SPEC: dict[str, dict[str, Any]] = {
+    "step": {"type": "str", "required": True, "choices": ["present", "absent", "prove"]},
+    "namespace": {"type": "str", "default": ""},
+    "manifest": {"type": "str"},
+    "apply": {"type": "bool", "default": False},
+    "nodes": {"type": "str", "default": ""},
+    "wait": {"type": SECONDS, "default": 30.0},
+}
+_ROLE = "fluent-bit"
+_UNVERIFIED = "Log delivery is not verified."
+
+
+class ActionModule(Action):
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Result:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        options = self.validate_argument_spec(argument_spec=SPEC)[1]
+        # A play can select the cluster with the keyword `environment`. Each task has its own process.
+        for variables in to_plain(self._templar.template(self._task.environment or [])):
+            os.environ.update({name: str(value) for name, value in variables.items()})
+        if options["step"] == "prove":
+            return self._prove(options)
+        secrets = evaluate(self._templar, "fluent_bit_secrets") if options["namespace"] else {}
+        try:
+            if options["step"] == "absent":
+                return {"changed": self._remove(options)}
+            return self._deploy(options, validate_secrets(secrets))
+        except (CustodesError, OSError) as error:
+            reason = hide(str(error), {}, [secrets])
+            state = "Nothing was changed." if self._task.check_mode else "The files are ahead of the cluster."
+            return {"failed": True, "msg": f"Cannot finish the change in Kubernetes. {reason} {state} Run it again."}
+
+    def _agrees(self, kubectl: Kubectl, options: Mapping[str, Any], change: str) -> bool:
+        place = kubectl.describe_place()
+        Display().display(f"Fluent Bit's objects belong in {place}.")
+        return options["apply"] or self._task.check_mode or ask_to_apply(partial(ask, is_secret=False), change, place)
+
+    def _deploy(self, options: Mapping[str, Any], secrets: Mapping[str, str]) -> Result:
+        kubectl, manifest = _open_kubectl(options["namespace"]), options["manifest"]
+        secret = daemon_set.build_secret(kubectl.namespace, secrets) if secrets else None
+        if not self._agrees(kubectl, options, "Fluent Bit's configuration, with a restart of its pods,"):
+            has_changed = self._write_secret(manifest, secret)
+            files = f"{manifest} and {chart.name_file(manifest, 'secret')} (do not commit it)" if secret else manifest
+            Display().warning(
+                f"{_UNVERIFIED} Nothing was applied. Set fluent_bit_manifest_apply=true, or apply {files}."
+            )
+            _show_helm_command(kubectl, manifest, None)
+            return {"changed": has_changed}
+        objects = self._read_config_map(manifest)
+        if secret:
+            objects.append(secret)
+        has_changed = apply_objects(kubectl, objects, check_mode=self._task.check_mode)
+        if not options["namespace"]:
+            return {"changed": has_changed}
+        has_removed_file = self._write_secret(manifest, None)
+        result = self._restart(kubectl, manifest, has_changed)
+        return {**result, "changed": result["changed"] or has_removed_file}
+
+    def _read_config_map(self, manifest: str) -> list[dict[str, Any]]:
+        """In check mode, the file may be outdated. Otherwise it is exact, while Ansible masks a module's result."""
+        rendered = evaluate(self._templar, "__fluent_bit_rendered")
+        is_outdated = self._task.check_mode and rendered["changed"]
+        return parse_manifest(rendered["config_map"] if is_outdated else Path(manifest).read_text(encoding="utf-8"))
+
+    def _restart(self, kubectl: Kubectl, manifest: str, has_changed: bool) -> Result:
+        installed = daemon_set.read(kubectl)
+        needs_restart = has_changed or bool(installed and installed.needs_restart)
+        if self._task.check_mode:
+            return {"changed": needs_restart}
+        values = load_json(Path(chart.name_file(manifest, "values")).read_bytes())
+        # With other values, a new pod could lack a variable, or keep its queues outside of the node's volume.
+        if not installed or installed.revision != values["podAnnotations"][chart.REVISION]:
+            Display().warning(f"{_UNVERIFIED} The configuration is applied, but no DaemonSet has the current values.")
+            _show_helm_command(kubectl, manifest, installed)
+            return {"changed": has_changed}
+        if needs_restart:
+            kubectl.run("rollout", "restart", f"daemonset/{installed.name}")
+        return {"changed": needs_restart, "is_installed": True}
+
+    def _remove(self, options: Mapping[str, Any]) -> bool:
+        kubectl, is_for_chart = _open_kubectl(options["namespace"]), bool(options["namespace"])
+        has_removed_file = is_for_chart and self._write_secret(options["manifest"], None)
+        if not self._agrees(kubectl, options, "the removal of Fluent Bit's configuration"):
+            Display().warning("Only the files were removed. For the objects, set fluent_bit_manifest_apply=true.")
+            return has_removed_file
+        names = daemon_set.list_removable(kubectl, is_for_chart=is_for_chart)
+        if names and not self._task.check_mode:
+            kubectl.run("delete", *names, "--wait=false")
+        return has_removed_file or bool(names)
+
+    def _write_secret(self, manifest: str, secret: Mapping[str, Any] | None) -> bool:
+        text = json.dumps(secret, indent=2) + "\n" if secret else None
+        return write_file(chart.name_file(manifest, "secret"), text, 0o600, check_mode=self._task.check_mode)
+
+    def _prove(self, options: Mapping[str, Any]) -> Result:
+        kubectl = Kubectl(options["namespace"], role=_ROLE)
+        place = kubectl.describe_place()
+        Display().display(f"Waiting for Fluent Bit and for the markers in {place}.")
+        searches = evaluate(self._templar, "lookup('custodes.security_dr._log_backends', 'searches')")
+        try:
+            if searches["problem"]:
+                raise LogsError(searches["problem"])
+            targets = [Backend(**validate_options("the search", BACKEND_SPEC, one)) for one in searches["value"]]
+            summary = marker_pods.prove(
+                kubectl, targets, options["nodes"], options["wait"], check_mode=self._task.check_mode
+            )
+        except CustodesError as error:
+            reason = escape_line(hide(str(error), searches, []))
+            return {"failed": True, "msg": f"Cannot verify log delivery in {place}. {reason}"}
+        Display().display(summary)
+        return {"changed": False}
+
+
+def _open_kubectl(namespace: str) -> Kubectl:
+    """Without a namespace, the variables of the collection kubernetes.core can select the cluster."""
+    if namespace:
+        return Kubectl(namespace, role=_ROLE)
+    if os.environ.get("K8S_AUTH_HOST"):
+        raise LogsError("kubectl ignores K8S_AUTH_HOST, so nothing was applied. Unset it, and use a kubeconfig.")
+    kubeconfig, context = os.environ.get("K8S_AUTH_KUBECONFIG"), os.environ.get("K8S_AUTH_CONTEXT")
+    return Kubectl(kubernetes.NAMESPACE, kubeconfig, context, _ROLE)
+
+
+def _show_helm_command(kubectl: Kubectl, manifest: str, installed: daemon_set.DaemonSet | None) -> None:
+    annotations = installed.resource["metadata"]["annotations"] if installed else {}
+    release = annotations.get("meta.helm.sh/release-name", "fluent-bit")
+    command = ["helm", "upgrade", "--install", release, "fluent-bit", "--repo=https://fluent.github.io/helm-charts"]
+    command += [f"--namespace={kubectl.namespace}", f"--values={chart.name_file(manifest, 'values')}"]
+    Display().display(
+        f"Run this command, also with your own values, and then prove_log_pipeline:\n{shlex.join(command)}"
+    )
