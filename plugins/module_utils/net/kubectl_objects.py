@@ -7,14 +7,15 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from ..base.untrusted import DataError, load_json
 from .kubectl import Kubectl
 from .kubernetes_objects import Object
 
 
-def apply_objects(kubectl: Kubectl, objects: Sequence[Object], *, check_mode: bool = False) -> bool:
+def apply_objects(kubectl: Kubectl, objects: Sequence[Mapping[str, Any]], *, check_mode: bool = False) -> bool:
     """Return whether an object has changed."""
     secrets = [_encode(one) for one in objects if one["kind"] == "Secret"]
     others = [one for one in objects if one["kind"] != "Secret"]
@@ -31,7 +32,7 @@ def list_objects(kubectl: Kubectl, *arguments: str) -> list[Object]:
     return _request(kubectl, "get", *arguments, "--ignore-not-found")
 
 
-def send_objects(kubectl: Kubectl, objects: Sequence[Object], *command: str) -> list[Object]:
+def send_objects(kubectl: Kubectl, objects: Sequence[Mapping[str, Any]], *command: str) -> list[Object]:
     """Give the objects to a command on its standard input, and return those of the response."""
     if not objects:
         return []
@@ -49,12 +50,12 @@ def _request(kubectl: Kubectl, *command: str, stdin: str = "") -> list[Object]:
     return list(response.get("items", [response]))
 
 
-def _encode(secret: Object) -> Object:
+def _encode(secret: Mapping[str, Any]) -> Object:
     """With stringData, server-side apply would never remove a key that is no longer used."""
     encoded = dict(secret)
     data = {key: base64.b64encode(text.encode()).decode() for key, text in encoded.pop("stringData", {}).items()}
     return {"data": data, **encoded}
 
 
-def _get_content(resource: Object) -> Object:
+def _get_content(resource: Mapping[str, Any]) -> Object:
     return {key: value for key, value in resource.items() if key not in ("metadata", "status")}

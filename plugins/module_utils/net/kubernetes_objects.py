@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 Object = dict[str, Any]
@@ -36,12 +37,12 @@ def get_phase(pod: Any) -> str:
     return "Terminating" if get_field(pod, "metadata", "deletionTimestamp") else get_field(pod, "status", "phase") or ""
 
 
-def get_container_state(pod: Object, name: str) -> Object:
+def get_container_state(pod: Mapping[str, Any], name: str) -> Object:
     """Return the first container's state of this name, such as ``waiting``, or an empty dictionary."""
     statuses = pod.get("status", {}).get("containerStatuses", ())
     return next((one["state"][name] for one in statuses if name in one["state"]), {})
 
 
-def describe_state(state: Object) -> str:
+def describe_state(state: Mapping[str, Any]) -> str:
     """Return the reason and the message of a state, a condition or an event."""
     return ": ".join(state[key] for key in ("reason", "message") if state.get(key))
