@@ -6,6 +6,7 @@
 # See docs/reference/monitoring-assessment.md.
 #
 # monitoring_prometheus  Address of a Prometheus, or a list. Default: the Prometheus on the first host of the group prometheus.
+# monitoring_kubernetes  NAMESPACE or NAMESPACE/NAME of a Prometheus resource, in kubectl's current context.
 # monitoring_alertmanager  Addresses of the Alertmanagers, if those in prometheus.yml do not work from here or need the login.
 # monitoring_ca_cert  CA certificates on the controller. Default: the system's.
 # monitoring_username  User for basic authentication.
@@ -30,6 +31,7 @@
         step: choose_host
         settings:
           prometheus: "{{ hostvars['localhost'].monitoring_prometheus | default('', true) }}"
+          kubernetes: "{{ hostvars['localhost'].monitoring_kubernetes | default('', true) }}"
           promtool: "{{ hostvars['localhost'].monitoring_rules_promtool | default('promtool', true) }}"
           hosts: "{{ query('ansible.builtin.inventory_hostnames', __monitoring_pattern) | select('in', ansible_play_hosts) | list }}"
       delegate_to: localhost

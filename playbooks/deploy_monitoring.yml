@@ -8,7 +8,10 @@
 # See docs/guides/monitoring.md.
 # If your groups have other names, set monitoring_hosts, monitoring_alertmanager_hosts, monitoring_watchdog_hosts and monitoring_canary_hosts with -e.
 #
-# If monitoring_rules_kubernetes_manifest is set, the playbook also writes the rules as a PrometheusRule.
+# monitoring_kubernetes  NAMESPACE or NAMESPACE/NAME of a Prometheus resource, in kubectl's current context. It needs no inventory.
+# monitoring_kubernetes_ignore  Workloads that get no alerts, each as NAMESPACE or NAMESPACE/NAME.
+#
+# With monitoring_rules_kubernetes_manifest alone, the playbook writes all rules as a PrometheusRule, and discovers nothing.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -19,11 +22,13 @@
       custodes.security_dr._check_selection:
         allow_tags: true
         any_host_in:
-          - "{{ 'localhost' if hostvars['localhost'].monitoring_rules_kubernetes_manifest | default('') else __monitoring_hosts | join(',') }}"
+          - "{{ 'localhost' if __monitoring_pods else __monitoring_hosts | join(',') }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       tags: always
       vars:
+        __monitoring_pods: >-
+          {{ hostvars['localhost'].monitoring_kubernetes | default(hostvars['localhost'].monitoring_rules_kubernetes_manifest, true) | default('') }}
         __monitoring_hosts:
           - "{{ monitoring_alertmanager_hosts | default('alertmanager') }}"
           - "{{ monitoring_hosts | default('prometheus') }}"
@@ -89,7 +94,21 @@
       ansible.builtin.include_role:
         name: custodes.security_dr.monitoring_rules
         tasks_from: kubernetes
-      when: hostvars['localhost'].monitoring_rules_kubernetes_manifest | default('') | length > 0
+      when:
+        - hostvars['localhost'].monitoring_rules_kubernetes_manifest | default('') | length > 0
+        - monitoring_kubernetes | default('') is falsy
+
+    - name: Install the alerts in the cluster
+      ansible.builtin.include_role:
+        name: custodes.security_dr.monitoring_rules
+        tasks_from: operator
+      when: monitoring_kubernetes | default('') is truthy
+
+    - name: Assess the monitoring in the cluster
+      ansible.builtin.import_tasks: tasks/assess_monitoring.yml
+      vars:
+        __assess_monitoring_optional: true
+      when: monitoring_kubernetes | default('') is truthy and monitoring_rules_state | default('present') == 'present'
 
 # This play fails if Vault is unavailable, which must not prevent the installation of the alerts.
 - name: Install the Vault canary

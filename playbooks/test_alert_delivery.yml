@@ -3,6 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.test_alert_delivery
 #
+# monitoring_kubernetes  NAMESPACE or NAMESPACE/NAME of a Prometheus resource, in kubectl's current context.
 # alert_delivery_confirm  true skips the question. Default: false.
 # alert_delivery_receivers  names of the receivers to test. Default: all.
 # alert_delivery_skip  names of the receivers not to test.
@@ -18,34 +19,50 @@
   tasks:
     - name: Check the selected hosts and tags
       custodes.security_dr._check_selection:
-        any_host_in: ["{{ monitoring_alertmanager_hosts | default('alertmanager') }}"]
+        any_host_in:
+          - "{{ 'localhost' if hostvars['localhost'].monitoring_kubernetes | default('') else monitoring_alertmanager_hosts | default('alertmanager') }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       tags: always
 
 - name: Test the delivery from each Alertmanager
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts) | default('alertmanager') }}"
+  hosts: >-
+    {{ 'localhost' if monitoring_kubernetes | default(hostvars['localhost'].monitoring_kubernetes) | default('')
+    else monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts) | default('alertmanager') }}
   strategy: ansible.builtin.linear
   gather_facts: false
+  vars:
+    __alert_delivery_urls: "{{ __alert_delivery_pods.urls | default([alertmanager_routes_url | default('http://127.0.0.1:9093')]) }}"
   module_defaults:
     custodes.security_dr.alertmanager_delivery_test:
-      url: "{{ alertmanager_routes_url | default('http://127.0.0.1:9093') }}"
+      kubernetes: "{{ __alert_delivery_pods.kubernetes | default(omit) }}"
       ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
       receivers: "{{ alert_delivery_receivers | default([]) }}"
       skip: "{{ alert_delivery_skip | default([]) }}"
       verify: "{{ alert_delivery_verify | default([]) }}"
       peer_timeout: "{{ alert_delivery_peer_timeout | default(15) }}"
   tasks:
+    - name: List the pods of Alertmanager
+      custodes.security_dr._monitoring_pods:
+        step: list_alertmanagers
+        settings:
+          kubernetes: "{{ monitoring_kubernetes }}"
+      when: monitoring_kubernetes | default('') is truthy
+      register: __alert_delivery_pods
+
+    # The loops count, because an item would show a password in the address.
     - name: List the receivers
       custodes.security_dr.alertmanager_delivery_test:
+        url: "{{ __alert_delivery_urls[item] }}"
+      loop: "{{ range(__alert_delivery_urls | length) | list }}"
       check_mode: true
       changed_when: false
       register: __alert_delivery_plan
 
     - name: Show the receivers
       ansible.builtin.debug:
-        msg: "{{ __alert_delivery_plan.summary }}"
+        msg: "{{ __alert_delivery_plan.results | map(attribute='summary') | flatten | unique }}"
 
     - name: Send the test alerts after confirmation
       when: not ansible_check_mode
@@ -64,9 +81,11 @@
 
         - name: Send a test alert to each receiver
           custodes.security_dr.alertmanager_delivery_test:
+            url: "{{ __alert_delivery_urls[item] }}"
             confirm: true
+          loop: "{{ range(__alert_delivery_urls | length) | list }}"
           register: __alert_delivery_result
 
         - name: Show the result for each receiver
           ansible.builtin.debug:
-            msg: "{{ __alert_delivery_result.summary }}"
+            msg: "{{ __alert_delivery_result.results | map(attribute='summary') | flatten }}"

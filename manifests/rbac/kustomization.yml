@@ -7,6 +7,7 @@ resources:
   - drill-fault.yml
   - fluent-bit.yml
   - monitoring-rules.yml
+  - monitoring.yml
   - trust-store.yml
   - vault-install.yml
   - vault-recovery.yml

@@ -5,6 +5,7 @@
   custodes.security_dr._monitoring_assessment:
     settings:
       prometheus: "{{ monitoring_prometheus | default('', true) }}"
+      kubernetes: "{{ monitoring_kubernetes | default('', true) if inventory_hostname == 'localhost' else '' }}"
       alertmanager: "{{ monitoring_alertmanager | default('', true) }}"
       username: "{{ monitoring_username | default(monitoring_rules_username) | default('', true) }}"
       ca_cert: "{{ monitoring_ca_cert | default('', true) | custodes.security_dr.controller_path }}"

@@ -15,14 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     ConfigError,
     CustodesError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.page import write_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.programs import find_installed
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import (
-    decode_certificates,
-    select_certificates,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import parse_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.outcomes import (
@@ -33,6 +27,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
     VERDICTS,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
+    read_certificates,
+    select_cluster,
+    split_list,
+)
 
 COLORS = {PAGED: "green", LATE: "yellow", UNKNOWN: "yellow", NOBODY: "red"}
 _MODULE = "custodes.security_dr._monitoring_assessment"
@@ -88,40 +87,32 @@ class ActionModule(Action):
 
 
 def _choose_host(settings: Mapping[str, Any]) -> str:
-    if settings["prometheus"] and find_installed(settings["promtool"]):
+    if settings.get("kubernetes") or (settings["prometheus"] and find_installed(settings["promtool"])):
         return "localhost"
     if settings["hosts"]:
         return str(settings["hosts"][0])
     inventory = "pass an inventory with the group prometheus"
     if settings["prometheus"]:
         raise ConfigError(f"The controller has no {settings['promtool']}. Install it from Prometheus, or {inventory}.")
-    raise ConfigError(f"Set monitoring_prometheus to an address such as https://mon-1:9090, or {inventory}.")
+    raise ConfigError(
+        f"Set monitoring_prometheus to an address such as https://mon-1:9090, "
+        "or monitoring_kubernetes to a namespace, or "
+        f"{inventory}."
+    )
 
 
 def _build_request(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Return the module's settings. Without an address, the host's own Prometheus is read as the role reads it."""
-    addresses = _split(settings["prometheus"])
+    addresses = split_list(settings["prometheus"])
+    pods = select_cluster(settings["kubernetes"]) if settings.get("kubernetes") else None
     return {
-        "prometheus": addresses or [settings["host_url"]],
-        "alertmanagers": _split(settings["alertmanager"]),
+        "kubernetes": pods,
+        "prometheus": addresses if addresses or pods else [settings["host_url"]],
+        "alertmanagers": split_list(settings["alertmanager"]),
         "username": str(settings["username"]),
-        "ca_pem": _read_certificates(settings["ca_cert"]) if settings["ca_cert"] else "",
-        "ca_file": "" if addresses or settings["ca_cert"] else settings["host_ca_cert"],
+        "ca_pem": read_certificates(settings["ca_cert"], "monitoring_ca_cert"),
+        "ca_file": "" if addresses or pods or settings["ca_cert"] else settings["host_ca_cert"],
         "promtool": settings["promtool"],
-        "skip": _split(settings["skip"]),
+        "skip": split_list(settings["skip"]),
         "parsed": {},
     }
-
-
-def _split(value: object) -> list[str]:
-    return list(map(str, value)) if isinstance(value, list) else str(value).replace(",", " ").split()
-
-
-def _read_certificates(path: str) -> str:
-    try:
-        certificates = select_certificates(decode_certificates(read_regular(path, MAX_BYTES)))
-    except OSError as error:
-        raise ConfigError(f"Cannot read monitoring_ca_cert {path} on the controller: {explain(error)}.") from error
-    if not certificates:
-        raise ConfigError(f"monitoring_ca_cert {path} has no certificate.")
-    return certificates

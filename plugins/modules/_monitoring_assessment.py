@@ -71,6 +71,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
     Server,
     Stack,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import Servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
 
 SPEC: dict[str, dict[str, Any]] = {
@@ -89,12 +90,17 @@ def main() -> None:
 def _run(settings: dict[str, Any], password: str) -> dict[str, Any]:
     promtool = find_installed(settings["promtool"])
     if not promtool:
-        raise AlertingError(f"This host has no {settings['promtool']}. Set monitoring_rules_promtool to its path.")
+        raise AlertingError(
+            f"This host has no {settings['promtool']}. Set monitoring_rules_promtool to its path. "
+            "The program is part of Prometheus' release archive."
+        )
     try:
         context = create_tls_context(settings["ca_file"], pem=settings["ca_pem"])
     except OSError as error:
         raise AlertingError(f"Cannot use the CA certificates: {error.strerror or error}.") from error
-    stack = Stack(Access(settings["prometheus"], settings["alertmanagers"], context, settings["username"], password))
+    pods = Servers(settings["kubernetes"]) if settings.get("kubernetes") else None
+    login = settings["username"], password
+    stack = Stack(Access(settings["prometheus"], settings["alertmanagers"], context, *login, pods))
     servers: list[Server] = [*stack.monitors, *stack.notifiers]
     # For a host without PyYAML, the action parses the texts and calls again. A result would escape plain text.
     keys = {server: server.config_text.encode().hex() for server in servers}

@@ -39,6 +39,26 @@ options:
       - Address of one Alertmanager instance, not of a load balancer. In a cluster, test each instance.
     type: str
     default: http://127.0.0.1:9093
+  kubernetes:
+    description:
+      - Prometheus resource that sends alerts to this Alertmanager. If set, the module connects with
+        C(kubectl port-forward), and the host in O(url) is the name of a pod.
+    type: dict
+    version_added: 1.3.0
+    suboptions:
+      namespace:
+        description: Namespace of the Prometheus resource.
+        type: str
+        required: true
+      prometheus:
+        description: Name of the resource, if the namespace has several.
+        type: str
+      kubeconfig:
+        description: Path of the kubeconfig. If not set, C(kubectl) uses its default.
+        type: path
+      context:
+        description: Context in the kubeconfig. If not set, C(kubectl) uses the current context.
+        type: str
   confirm:
     description:
       - Confirms that the test may page people. Without it, the module fails and sends nothing.
@@ -144,6 +164,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     Receiver,
     build_auth_headers,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import Servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
 
 
@@ -156,10 +177,17 @@ def main() -> None:
         "token": {"type": "str", "no_log": True},
         "ca_cert": {"type": "path"},
     }
+    pods = {
+        "namespace": {"type": "str", "required": True},
+        "prometheus": {"type": "str"},
+        "kubeconfig": {"type": "path"},
+        "context": {"type": "str"},
+    }
     module = SecurityDrModule(
         {
             "url": {"type": "str", "default": "http://127.0.0.1:9093"},
             **HTTP_SPEC,
+            "kubernetes": {"type": "dict", "options": pods},
             "confirm": {"type": "bool", "default": False},
             "receivers": {"type": "list", "elements": "str", "default": []},
             "skip": {"type": "list", "elements": "str", "default": []},
@@ -200,7 +228,8 @@ def _fail(module: SecurityDrModule, message: str, plan: list[dict[str, Any]], ch
 def _test(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     login = (options["url_username"] or "", options["url_password"] or "")
-    http = Http(options["url"], options["ca_cert"] or "", *login, options["timeout"], "Alertmanager")
+    connect = Servers(options["kubernetes"]).connect if options["kubernetes"] else None
+    http = Http(options["url"], options["ca_cert"] or "", *login, options["timeout"], "Alertmanager", connect=connect)
     test = DeliveryTest(http, options["url"], options["peer_timeout"])
     plan = test.plan(options["receivers"], options["skip"])
     if unknown := {api["receiver"] for api in options["verify"]} - {item["name"] for item in plan}:

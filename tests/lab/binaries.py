@@ -73,11 +73,13 @@ class Built(Program):
         directory: name of the directory in ``servers``.
         package: the Go package to build.
         takes: duration of the first build on 2 cores.
+        tags: the build tags, with commas.
     """
 
     directory: str
     package: str
     takes: str
+    tags: str = ""
 
     @property
     def module(self) -> Path:
@@ -87,7 +89,8 @@ class Built(Program):
     @property
     def arguments(self) -> list[str]:
         """The arguments of `go build`, without the output file."""
-        return ["-trimpath", QUICK_BUILD, "-ldflags", "-s -w", self.package]
+        tags = [f"-tags={self.tags}"] if self.tags else []
+        return ["-trimpath", QUICK_BUILD, *tags, "-ldflags", "-s -w", self.package]
 
     @property
     def cached(self) -> Path:

@@ -86,7 +86,7 @@ class NodeClient:
         ctr = debian_program("containerd", "containerd").with_name("ctr")
         self._ctr = [str(ctr), f"--address={directory}/containerd.sock", "--namespace=k8s.io"]
 
-    def import_programs(self, name: str, programs: Mapping[str, Path]) -> None:
+    def import_programs(self, name: str, programs: Mapping[str, Path], entrypoint: str = "") -> None:
         """Create an image with BusyBox, like Alpine Linux, and these programs (relative to /bin), unless it exists."""
         if self._has_image(name):
             return
@@ -107,7 +107,7 @@ class NodeClient:
                     link = tarfile.TarInfo(f"bin/{applet}")
                     link.type, link.linkname = tarfile.SYMTYPE, "busybox"
                     archive.addfile(link)
-            self.import_image(name, layer)
+            self.import_image(name, layer, entrypoint)
 
     def import_official_python(self, name: str) -> None:
         """Simulate an official image, such as ``python:3.13-slim``: that Python with only its standard library."""
@@ -124,14 +124,15 @@ class NodeClient:
                     archive.add(path, path.replace(str(prefix), "/usr/local"), filter=_without_packages)
             self.import_image(name, layer)
 
-    def import_image(self, name: str, layer: BinaryIO) -> None:
+    def import_image(self, name: str, layer: BinaryIO, entrypoint: str = "") -> None:
         """Create an image from an uncompressed tar archive of its file system. Pods must not try to pull it."""
         layer.seek(0)
         digest = hashlib.sha256(layer.read()).hexdigest()
+        command = {"Entrypoint": [entrypoint]} if entrypoint else {"Cmd": ["sleep", "86400"]}
         config = {
             "architecture": "amd64",
             "os": "linux",
-            "config": {"Cmd": ["sleep", "86400"], "Env": ["PATH=/usr/local/bin:/usr/bin:/bin"]},
+            "config": {**command, "Env": ["PATH=/usr/local/bin:/usr/bin:/bin"]},
             "rootfs": {"type": "layers", "diff_ids": [f"sha256:{digest}"]},
         }
         manifest = [{"Config": "config.json", "RepoTags": [_tagged(name)], "Layers": ["layer.tar"]}]

@@ -41,7 +41,8 @@ DETAILS = {
     "Alertmanager's log, and repeat the test.",
     "suppressed": "A silence or an inhibit rule suppresses the test alert.",
     "unreachable": "No test route leads to this receiver. The role alertmanager_routes adds a test route only if "
-    "another route uses the receiver, and if the receiver is not a heartbeat.",
+    "another route uses the receiver, and if the receiver is not a heartbeat. On Kubernetes, the Helm values "
+    "from deploy_monitoring add it.",
     "heartbeat": "Not tested, because a test alert would reset the dead man's switch.",
     "skipped": "Not tested, as requested.",
     "planned": "A test alert would be sent.",

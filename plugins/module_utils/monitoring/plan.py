@@ -18,7 +18,7 @@ from ..base.untrusted import load_json
 from . import coverage, rule_paths
 from .alertmanager_routing import select_routing
 from .process import find_process, find_promtool
-from .prometheus import Http, Prometheus
+from .prometheus import Http, Prometheus, Target
 from .rule_files import read_text
 from .rules import DEFAULT_COMPONENT, check_job_names, get_names
 from .selection import Installed, Selection, parse_installed
@@ -113,6 +113,15 @@ def _plan_rules(server: Prometheus, config: str, installed: Installed, options: 
     given = {kind: get_names(kind, options["job_names"]) for kind in options["job_names"]}
     selection = Selection(server, installed, warn)
     selection.choose_jobs(given, options["written_jobs"], options["counted_jobs"])
+    plan = describe_selection(selection, targets, options, warn)
+    routes, errors = _read_routes(_list_alertmanagers(server), installed, options)
+    if errors and not options["own_routes"]:
+        plan["unfit"]["Watchdog"] = f"it always fires, and its routes are unknown ({errors[0]})"
+    return {**plan, "routes": routes, "external_labels": coverage.read_external_labels(config)}
+
+
+def describe_selection(selection: Selection, targets: Sequence[Target], options: Options, warn: Warn) -> dict[str, Any]:
+    """Return the plan without the routes. `options` has ``components`` and ``planned_components``."""
 
     if AUTO in options["components"]:
         demanded = {*options["components"], *options["planned_components"]} - {AUTO}
@@ -129,9 +138,6 @@ def _plan_rules(server: Prometheus, config: str, installed: Installed, options: 
         discovered.add(DEFAULT_COMPONENT)
     unfit = selection.find_unfit_alerts(discovered)
 
-    routes, errors = _read_routes(_list_alertmanagers(server), installed, options)
-    if errors and not options["own_routes"]:
-        unfit["Watchdog"] = f"it always fires, and its routes are unknown ({errors[0]})"
     intervals = {
         kind: max((target.interval for target in targets if target.job in names), default=0)
         for kind, names in selection.jobs.items()
@@ -144,8 +150,6 @@ def _plan_rules(server: Prometheus, config: str, installed: Installed, options: 
         "intervals": intervals,
         "shortest_interval": min((target.interval for target in targets), default=0),
         "unfit": unfit,
-        "routes": routes,
-        "external_labels": coverage.read_external_labels(config),
     }
 
 

@@ -71,6 +71,7 @@ class Http:
         headers: additional headers.
         max_bytes: the size at which a response is truncated.
         context: a TLS context that replaces `ca_cert`.
+        connect: replaces socket.create_connection.
     """
 
     def __init__(
@@ -84,6 +85,7 @@ class Http:
         headers: Mapping[str, str] | None = None,
         max_bytes: int = _MAX_RESPONSE_BYTES,
         context: ssl.SSLContext | None = None,
+        connect: http_api.Connect | None = None,
     ) -> None:
         url = normalize_address(url, server_name.lower())
         if not url.startswith(("http://", "https://")):
@@ -98,6 +100,7 @@ class Http:
             )
         self.url = url.rstrip("/")
         self._timeout = timeout
+        self._connect = connect
         self._max_bytes = max_bytes
         self._server_name = server_name
         self._headers = dict(headers or {})
@@ -116,7 +119,9 @@ class Http:
         headers = self._headers if body is None else {**self._headers, "Content-Type": "application/json"}
         url, limit = self.url + path, self._max_bytes
         try:
-            response = http_api.request(method, url, self._timeout, limit, content, headers, context=self._context)
+            response = http_api.request(
+                method, url, self._timeout, limit, content, headers, context=self._context, connect=self._connect
+            )
         except transport.HttpError as error:
             # Hide the path and the query, because they may contain a secret.
             raise AlertingError(

@@ -125,11 +125,11 @@ def _customize_rule(
     return {**rule, "expr": rename_jobs(rule["expr"], job_names), "labels": {**rule["labels"], **extra_labels}}
 
 
-def restrict_instances(expression: str, instances: Mapping[str, Collection[str]]) -> str:
-    """Return an expression in which each matcher for one of these jobs selects only the given instances."""
+def restrict_instances(expression: str, instances: Mapping[str, Collection[str]], label: str = "instance") -> str:
+    """Return an expression in which each matcher for one of these jobs selects only these values of a label."""
     for job, names in instances.items():
         pattern = json.dumps("|".join(map(re.escape, names)), ensure_ascii=False)
-        expression = expression.replace(f'job="{job}"', f'job="{job}", instance=~{pattern}')
+        expression = expression.replace(f'job="{job}"', f'job="{job}", {label}=~{pattern}')
     return expression
 
 

@@ -36,6 +36,7 @@ _STATEFULSET = {
 _POD = {"metadata": _METADATA, "status": {"phase": str, "conditions": [{"type": str, "status": str}]}}
 _CLAIM = {"metadata": _METADATA, "spec": {"volumeName": str}}
 NOT_CREATED = "not created yet"
+SERVER_CONTAINERS = ("vault", "openbao")
 
 
 @dataclass(frozen=True)
@@ -225,6 +226,23 @@ def pin_context(kubectl: Kubectl) -> Kubectl:
     return replace(kubectl, context=kubectl.run("config", "view", "--output=jsonpath={.current-context}") or None)
 
 
+def _get_variable(container: Mapping[str, Any], suffix: str) -> str:
+    variables = {item.get("name"): item.get("value") for item in container.get("env") or []}
+    return variables.get(f"BAO_{suffix}") or variables.get(f"VAULT_{suffix}") or ""
+
+
+def read_api(container: Mapping[str, Any]) -> tuple[str, int]:
+    """Return the scheme and the port of the server in a container."""
+    address = re.fullmatch(r"(https?)://.*:(\d{1,5})/?", _get_variable(container, "ADDR"))
+    return (address[1], int(address[2])) if address else ("https", 8200)
+
+
+def list_pod_names(name: str, spec: Mapping[str, Any]) -> list[str]:
+    """Return the pods that a StatefulSet asks for."""
+    first = get_field(spec, "ordinals", "start") or 0
+    return [f"{name}-{number}" for number in range(first, first + min(spec["replicas"], 100))]
+
+
 def read_statefulset(kubectl: Kubectl, name: str) -> StatefulSet:
     """Read the StatefulSet. Raises KubectlError if it does not exist, has no pods, or has no volume for the data."""
     where = f"StatefulSet {name} in the namespace {kubectl.namespace}"
@@ -254,15 +272,12 @@ def read_statefulset(kubectl: Kubectl, name: str) -> StatefulSet:
             "changed. In the Helm chart, enable server.ha.raft and server.dataStorage."
         )
     # A sidecar may mount the data, too.
-    container, mount = next((pair for pair in mounts if pair[0].get("name") in ("vault", "openbao")), mounts[0])
-    variables = {item.get("name"): item.get("value") or "" for item in container.get("env") or []}
-    address = re.fullmatch(r"(https?)://.*:(\d+)/?", variables.get("BAO_ADDR") or variables.get("VAULT_ADDR") or "")
-    scheme, port = address.groups() if address else ("https", "8200")
-    first = get_field(spec, "ordinals", "start") or 0
-    pods = [f"{name}-{number}" for number in range(first, first + min(spec["replicas"], 100))]
+    container, mount = next((pair for pair in mounts if pair[0].get("name") in SERVER_CONTAINERS), mounts[0])
+    scheme, port = read_api(container)
+    pods = list_pod_names(name, spec)
     urls = {pod: f"{scheme}://{pod}.{spec.get('serviceName') or name}:{port}" for pod in pods}
     parallel = spec.get("podManagementPolicy") == "Parallel"
-    advertised = variables.get("BAO_CLUSTER_ADDR") or variables.get("VAULT_CLUSTER_ADDR") or ""
+    advertised = _get_variable(container, "CLUSTER_ADDR")
     return StatefulSet(kubectl, name, urls, container.get("name"), volume, mount.get("mountPath"), parallel, advertised)
 
 

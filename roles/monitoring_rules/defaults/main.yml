@@ -54,7 +54,7 @@ monitoring_rules_ca_cert: ""
 monitoring_rules_username: ""
 monitoring_rules_password: ""
 
-# The remaining options apply only to `tasks_from: kubernetes`.
+# The remaining options apply only to Kubernetes.
 # Path to the manifest on the controller, relative to the directory where you run ansible-playbook.
 monitoring_rules_kubernetes_manifest: monitoring-health.prometheusrule.yml
 monitoring_rules_kubernetes_namespace: monitoring

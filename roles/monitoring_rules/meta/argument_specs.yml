@@ -21,7 +21,7 @@ argument_specs:
         description: >-
           Components that this Prometheus monitors, in addition to Prometheus itself. A secondary server that monitors the primary
           needs only V(alertmanager). By default, an existing Prometheus keeps its installed components, and gets those that it scrapes.
-          With O(monitoring_rules_install) and on Kubernetes, the default is all components.
+          With O(monitoring_rules_install) and in a manifest without discovery, the default is all components.
         type: list
         elements: str
         choices: [alertmanager, grafana, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
@@ -141,11 +141,15 @@ argument_specs:
         default: {prometheus: k8s, role: alert-rules}
       monitoring_rules_kubernetes_apply:
         description: >-
-          Whether to apply the manifest as well. Needs the C(kubernetes.core) collection and its Python package on the
-          controller.
+          Whether to apply the manifest as well. With C(monitoring_kubernetes), the playbook asks unless this is set. Otherwise,
+          it needs the C(kubernetes.core) collection and its Python package on the controller.
         type: bool
         default: false
   kubernetes:
     short_description: Install the same alerts as a C(PrometheusRule)
     description: Writes the manifest on the controller, and applies it if O(monitoring_rules_kubernetes_apply) is set.
+    options: *options
+  operator:
+    short_description: (Internal) Install the alerts for the workloads that the playbook discovers
+    description: This entry point is private to the playbook C(deploy_monitoring).
     options: *options

@@ -20,9 +20,17 @@ from .stack import Server
 
 _HOUR, _DAY = 3600, 86400
 _BACKUP_TIMES = "vault_snapshot_last_(run|success)_timestamp_seconds|.*(vault|bao).*(backup|snapshot).*success.*time.*"
+_CRONJOBS = '{cronjob=~".*(vault|bao).*(backup|snapshot).*"}'
+_CRONJOB_TIMES = f"kube_cronjob_status_last_successful_time{_CRONJOBS} or kube_cronjob_created{_CRONJOBS}"
+_READY_VAULT_PODS = (
+    'kube_pod_status_ready{condition="true", namespace!="", pod=~".*-[0-9]{1,2}"} == 1 '
+    'and on (namespace, pod) kube_pod_container_info{container=~"vault|openbao"}'
+)
 _NOT_A_BACKEND = r"local|(file|stdout|null|counter|flowcounter|prometheus_exporter)[.][0-9]+"
 _BACKEND_WORDS = {"loki": "loki", "loki-ready": "loki", "search": r"\bes\b|elastic|opensearch"}
 _RETRIES_PER_SECOND = 0.2
+_PROBE_SECONDS = 13
+"""Two failed readiness probes, with the defaults of the charts."""
 _LAST_DAYS = 60 * _DAY
 """The part of a certificate's life that is played."""
 
@@ -74,6 +82,17 @@ def _set(value: float) -> Change:
 
 def _grow(slope: float) -> Change:
     return lambda line: Line(line.value, line.slope + slope)
+
+
+_CRONJOB_EVENTS: dict[str, dict[str, Change]] = {
+    "stalled": {},
+    "suspended": {"kube_cronjob_spec_suspend": _set(1), "kube_cronjob_next_schedule_time": _end},
+    "deleted": {"kube_cronjob_.*": _end},
+}
+
+
+def _name_pod(labels: Mapping[str, str]) -> tuple[Optional[str], Optional[str]]:
+    return labels.get("namespace"), labels.get("pod")
 
 
 def _change(view: View, changes: Mapping[str, Change], **labels: str) -> list[Effect]:
@@ -166,6 +185,9 @@ class Failures:
             return failure
 
         yield from self._choose(nodes, describe)
+        if of_pods := list(self._lose_unscraped_pods(nodes, is_sealed=lose is _seal_vault)):
+            yield from of_pods
+            return
         for reading in self._estate.read("count by (job, instance) (vault_autopilot_node_healthy == 1)"):
             leader = next((node for node in self._leaders if reading.view in node.views), None)
             if leader and reading.value > len(nodes):
@@ -173,6 +195,28 @@ class Failures:
                 unseen = Outcome(NOBODY, reason, "Scrape every node, with unauthenticated_metrics_access.")
                 perhaps = _change_all([leader], autopilot)
                 yield Failure(f"a standby of {leader.name}", perhaps=perhaps, condition=condition, unseen=unseen)
+
+    def _lose_unscraped_pods(self, nodes: Sequence[Node], *, is_sealed: bool) -> Iterator[Failure]:
+        """Yield the loss of a Vault pod that only kube-state-metrics shows."""
+        scraped = {_name_pod(view.target.labels) for node in nodes for view in node.views}
+        ready = [one for one in self._estate.read(_READY_VAULT_PODS) if _name_pod(one.labels) not in scraped]
+        for group in self._estate.choose_groups(ready, "namespace", "pod"):
+            namespace, pod = group[0].labels["namespace"], group[0].labels["pod"]
+            effects = []
+            for view, _labels, _value in group:
+                for condition, value in (("true", 0), ("false", 1)):
+                    readiness = {"kube_pod_status_ready": _set(value)}
+                    effects += _change(view, readiness, namespace=namespace, pod=pod, condition=condition)
+                replicas = {"kube_statefulset_status_replicas_(ready|available)": _decrement}
+                effects += _change(view, replicas, namespace=namespace, statefulset=pod.rpartition("-")[0])
+            unseen = Outcome(NOBODY, "it is not scraped", "Run deploy_monitoring, and follow its steps for Vault.")
+            failure = Failure(
+                f"{namespace}/{pod}", effects, delays={"the readiness probe": _PROBE_SECONDS}, unseen=unseen
+            )
+            if is_sealed:
+                failure.effects, failure.perhaps = [], effects
+                failure.condition = "a sealed pod fails its readiness probe"
+            yield failure
 
     def remove_target(self) -> Iterator[Failure]:
         """Yield the removal of a target from the service discovery, which leaves no ``up == 0``."""
@@ -192,6 +236,12 @@ class Failures:
             labels = group[0].labels
             subject = labels.get("vault") or labels.get("cluster") or group[0].view.target.instance
             yield Failure(subject, self._stop_timer(group), deadline=27 * _HOUR, horizon=9 * _DAY)
+        for group in self._estate.choose_groups(self._estate.read(_CRONJOB_TIMES), "namespace", "cronjob"):
+            cronjob = {name: group[0].labels.get(name, "") for name in ("namespace", "cronjob")}
+            for event, changes in _CRONJOB_EVENTS.items():
+                effects = [effect for one in group for effect in _change(one.view, changes, **cronjob)]
+                subject = f"the {event} CronJob {'/'.join(cronjob.values())}"
+                yield Failure(subject, effects + self._stop_timer(group), deadline=27 * _HOUR, horizon=9 * _DAY)
 
     def stop_scanner(self) -> Iterator[Failure]:
         """Yield the end of one host's scans."""
@@ -328,7 +378,7 @@ ROWS = (
         "The backups stop",
         Failures.stop_backups,
         "backup|snapshot",
-        "Run protect_vault, scrape node_exporter on the Vault nodes",
+        "Run protect_vault, scrape node_exporter on the Vault nodes or kube-state-metrics",
     ),
     Row("log_backend_down", "A log backend is down", Failures.stop_log_backend, f"{_SHIPPERS}|loki|search", _SHIPPER),
     Row(

@@ -11,6 +11,7 @@ from typing import Optional
 from urllib.parse import urlsplit
 
 from ...base.errors import AlertingError
+from ...net.http_api import Connect
 from ...net.transport import HttpError
 from ..prometheus import Http
 
@@ -18,7 +19,9 @@ _TRUST = r"(?m)^ +(ca|ca_file|ca_ref|insecure_skip_verify(?=: true)):"
 _LOGIN = r"(?m)^[ -]+(basic_auth|authorization|oauth2|sigv4|http_headers|cert_file):"
 
 
-def find_link_problem(url: str, alerting: str, working_url: str, context: Optional[ssl.SSLContext]) -> str:
+def find_link_problem(
+    url: str, alerting: str, working_url: str, context: Optional[ssl.SSLContext], connect: Optional[Connect] = None
+) -> str:
     """Return why alerts may not arrive, or "".
 
     Args:
@@ -26,10 +29,11 @@ def find_link_problem(url: str, alerting: str, working_url: str, context: Option
         alerting: that section of its configuration.
         working_url: the address at which the assessment has read the Alertmanager.
         context: the operator's CAs, which stand for the CA file in `alerting`.
+        connect: reaches the pods of a cluster.
     """
     has_trust = bool(re.search(_TRUST, alerting))
     try:
-        http = Http(url, timeout=3, server_name="Alertmanager", context=context if has_trust else None)
+        http = Http(url, timeout=3, server_name="Alertmanager", context=context if has_trust else None, connect=connect)
         status, _body = http("GET", "/api/v2/receivers")
     except AlertingError as error:
         cause = error.__cause__

@@ -9,6 +9,7 @@ import re
 import ssl
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
@@ -16,9 +17,11 @@ from urllib.parse import urlsplit
 from ...base.errors import AlertingError
 from ...base.times import parse_exact_time
 from ...base.untrusted import DataError, load_json
+from ...net.http_api import Connect
 from ..alertmanager_routing import select_routing, select_sections
 from ..coverage import DISCOVERY_SECONDS
 from ..matchers import Labels, format_selector, require
+from ..pods.servers import Servers
 from ..prometheus import Http, Prometheus, Response, Target
 from .discovery import Systems, discover
 from .links import find_link_problem
@@ -43,6 +46,20 @@ class Access:
     context: Optional[ssl.SSLContext] = None
     username: str = ""
     password: str = field(default="", repr=False)
+    pods: Optional[Servers] = None
+
+    def list_prometheus(self) -> Sequence[str]:
+        """Return the operator's addresses, or else those of the pods. Raises AlertingError."""
+        return self.pods.list_ready_urls() if self.pods and not self.prometheus else self.prometheus
+
+    def list_alertmanager_pods(self) -> list[str]:
+        """Return the addresses of the ready pods."""
+        return [pod.url for pod in self.pods.alertmanagers if pod.is_ready] if self.pods else []
+
+    def get_connect(self, url: str) -> Optional[Connect]:
+        """Return the way to an address, or None for a direct connection."""
+        is_given = url in self.prometheus or url in self.alertmanagers
+        return self.pods.connect if self.pods and not is_given else None
 
 
 @dataclass(eq=False)
@@ -110,9 +127,13 @@ class Stack:
         self.notifiers: list[Notifier] = []
         self.unread_monitors: list[str] = []
         self.identities: dict[tuple[Monitor, Target], Server] = {}
-        for url in access.prometheus:
+        for url in access.list_prometheus():
             self._add_monitor(url)
         given = [self._add_notifier(url) for url in access.alertmanagers]
+        for url in [] if given else access.list_alertmanager_pods():
+            # If Prometheus uses this pod, `_find_notifiers` reports the error.
+            with suppress(AlertingError):
+                self._add_notifier(url)
         # The list grows while the servers name their peers.
         for monitor in self.monitors:
             self._find_notifiers(monitor, given)
@@ -132,7 +153,8 @@ class Stack:
         monitor.notifiers = list(found.values())
         monitor.unread_notifiers = [error for url, error in errors.items() if url not in found]
         for url, notifier in found.items():
-            problem = find_link_problem(url, monitor.config_text, notifier.url, self._access.context)
+            connect = self._access.get_connect(url)
+            problem = find_link_problem(url, monitor.config_text, notifier.url, self._access.context, connect)
             monitor.link_problems[notifier] = problem
 
     def _identify(
@@ -158,7 +180,9 @@ class Stack:
         # Any scraped host can pose as a server, so a discovered address gets no password.
         is_given = url in access.prometheus or url in access.alertmanagers
         username = access.username if is_given else ""
-        http = Http(url, "", username, access.password, _TIMEOUT, name, context=access.context)
+        http = Http(
+            url, "", username, access.password, _TIMEOUT, name, context=access.context, connect=access.get_connect(url)
+        )
 
         def send(method: str, path: str) -> Response:
             if url in self._errors:

@@ -1,0 +1,158 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Install the alerts in the Prometheus Operator. The decisions are in module_utils/monitoring/pods."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import yaml
+from ansible.errors import AnsibleFilterError
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import monitoring_rules
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import wrap_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import Access
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.coverage import TEXT_FILES
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.choice import OWN_LABEL, Wishes
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.deployment import (
+    Deployment,
+    Outcome,
+    Request,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.objects import Objects
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import Servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import ask_to_apply
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_objects import Object
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest, write_file
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
+    read_certificates,
+    select_cluster,
+    split_list,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+
+SPEC: dict[str, dict[str, Any]] = {
+    "step": {"type": "str", "required": True, "choices": ["present", "absent", "list_alertmanagers"]},
+    "settings": {"type": "dict", "required": True},
+}
+
+
+class ActionModule(Action):
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+    _settings: dict[str, Any]
+    _servers: Servers
+    _has_written = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        args = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1])
+        self._settings = args["settings"]
+        changes: list[str] = []
+        try:
+            options = select_cluster(self._settings["kubernetes"])
+            self._servers = Servers(options)
+            if args["step"] == "list_alertmanagers":
+                return {"changed": False, "kubernetes": options, "urls": self._list_alertmanagers()}
+            objects = Objects(self._servers, self._settings["object_labels"])
+            changes = objects.changes
+            is_pending = self._remove(objects) if args["step"] == "absent" else self._install(objects)
+        except (CustodesError, AnsibleFilterError) as error:
+            problem = str(error).replace(" Nothing was changed.", "")
+            state = f"This run has {', '.join(changes)}." if changes else "Nothing was changed in the cluster."
+            return {"failed": True, "changed": bool(changes), "msg": f"{problem} {state}"}
+        return {"changed": bool(changes) or self._has_written or (is_pending and self._task.check_mode)}
+
+    def _list_alertmanagers(self) -> list[str]:
+        if not self._servers.alertmanagers:
+            raise AlertingError(f"The Prometheus {self._servers.name} names no Alertmanager of the operator.")
+        return [pod.url for pod in self._servers.alertmanagers]
+
+    def _confirm(self, change: str) -> bool:
+        if self._task.check_mode:
+            return False
+        if self._settings["apply"] or not self._settings["asks"]:
+            return bool(self._settings["apply"])
+        return ask_to_apply(partial(ask, is_secret=False), change, self._servers.kubectl.describe_place())
+
+    def _remove(self, objects: Objects) -> bool:
+        names = objects.list_obsolete([])
+        self._has_written = write_file(self._settings["manifest"], None, 0, check_mode=self._task.check_mode)
+        if names and not self._confirm(f"the removal of {', '.join(names)}"):
+            Display().warning(f"These objects are still in the cluster: {', '.join(names)}.")
+            return True
+        objects.delete(names)
+        return False
+
+    def _install(self, objects: Objects) -> bool:
+        settings = self._settings
+        groups = [group for path in settings["sources"] for group in yaml.safe_load(Path(path).read_bytes())["groups"]]
+        context = create_tls_context(pem=read_certificates(settings["ca_cert"], "monitoring_ca_cert"))
+        addresses = split_list(settings["prometheus"]), split_list(settings["alertmanager"])
+        request = Request(
+            Wishes(
+                {"groups": groups}, split_list(settings["components"]), settings["jobs"], settings["expected_targets"]
+            ),
+            Access(*addresses, context, pods=self._servers),
+            manifest=Path(settings["manifest"]),
+            ignore=split_list(settings["ignore"]),
+            vault_ca=read_certificates(controller_path(_get_vault_variable("CACERT")), "VAULT_CACERT"),
+            vault_server_name=_get_vault_variable("TLS_SERVER_NAME"),
+            customize=self._customize,
+            write=self._write,
+            confirm=partial(self._confirm, "the configuration of the alerts"),
+            say=Display().display,
+            warn=Display().warning,
+        )
+        outcome = Deployment(self._servers, objects, request).run()
+        self._show(outcome)
+        return outcome.is_pending
+
+    def _customize(
+        self, source: Mapping[str, Any], plan: Mapping[str, Any], *, installed: str, has_heartbeat: bool
+    ) -> list[Object]:
+        settings = self._settings
+        defaults = {"Watchdog": {"enabled": False}} if has_heartbeat else {}
+        rules = monitoring_rules(
+            source,
+            set(plan["components"]) - set(TEXT_FILES),
+            settings["name"] or f"{self._servers.kubectl.namespace}/{self._servers.name}",
+            settings["jobs"],
+            {**settings["labels"], **OWN_LABEL},
+            overrides={**defaults, **settings["overrides"]},
+            runbook_url=settings["runbook_url"],
+            expected_targets=settings["expected_targets"],
+            installed=installed,
+            _plan=plan,
+        )
+        main, *others = rules["groups"]
+        return [main, *(group for group in others if group["name"].replace("-", "_") in plan["components"])]
+
+    def _write(self, path: Path, objects: list[Object], mode: int) -> None:
+        self._has_written |= write_file(str(path), format_manifest(objects), mode, check_mode=self._task.check_mode)
+
+    def _show(self, outcome: Outcome) -> None:
+        headline = (
+            "NOT APPLIED. The new rules would cover:" if outcome.is_pending else "Prometheus evaluates rules for:"
+        )
+        Display().display("\n".join([headline, *(line for text in outcome.lines for line in wrap_line(text, "  - "))]))
+        if outcome.todo:
+            steps = [*outcome.todo, "Run this playbook again, because the rules name only what it has seen working."]
+            note = " (check mode has written no file)" if self._task.check_mode else ""
+            lines = [f"LEFT TO DO{note}", *(f"  {number}. {step}" for number, step in enumerate(steps, 1))]
+            Display().display("\n".join(lines), color="yellow")
+
+
+def _get_vault_variable(suffix: str) -> str:
+    return os.environ.get(f"BAO_{suffix}") or os.environ.get(f"VAULT_{suffix}") or ""

@@ -1,0 +1,152 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find what keeps kube-prometheus-stack from paging within two minutes, and the Helm values that fix it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Iterator, Sequence
+from typing import Any
+
+from ...base.errors import AlertingError
+from ...net.kubernetes_objects import Object, get_field
+from ..alertmanager import HEARTBEAT
+from ..alertmanager_own import HEARTBEAT_ALERTS
+from ..assessment.delivery import Delivery
+from ..assessment.relabeling import relabel
+from ..assessment.stack import Stack
+from ..budget import GROUP_WAIT, SCRAPE_INTERVAL
+from ..matchers import Labels
+from .routes import Routes, is_from_resource
+from .selectors import choose_labels
+from .servers import GROUP, Servers
+
+HEARTBEAT_NAME = "custodes-heartbeat"
+_ANY_NAMESPACE = "OnNamespaceExceptForAlertmanagerNamespace"
+_INTERVALS = (
+    ("prometheus_build_info", "prometheus.serviceMonitor", SCRAPE_INTERVAL),
+    ("alertmanager_build_info", "alertmanager.serviceMonitor", SCRAPE_INTERVAL),
+    ("kube_pod_info", "kube-state-metrics.prometheus.monitor", 30),
+    ("node_exporter_build_info", "prometheus-node-exporter.prometheus.monitor", SCRAPE_INTERVAL),
+    ("grafana_build_info", "grafana.serviceMonitor", SCRAPE_INTERVAL),
+)
+"""A metric of a part of the stack, the values of its monitor, and its longest scrape interval in seconds."""
+
+
+class StackValues:
+    """The changes for a stack with these alerting rules, for pods in these namespaces. Raises AlertingError.
+
+    Attributes:
+        values, purposes: the Helm values, and what they add.
+        heartbeat: the AlertmanagerConfig for a dead man's switch, if the stack needs one.
+        todo: the steps that no values can take.
+    """
+
+    def __init__(self, servers: Servers, stack: Stack, alerts: Sequence[Object], namespaces: Collection[str]) -> None:
+        self._servers, self._monitor = servers, stack.monitors[0]
+        self.values: Object = {}
+        self.purposes: list[str] = []
+        self.heartbeat: Object = {}
+        self.todo = [f"Repair an Alertmanager that cannot be read: {one}" for one in self._monitor.unread_notifiers]
+        self._add_replicas()
+        self._shorten_intervals()
+        if not self._monitor.notifiers:
+            self.todo.append("Connect Prometheus to an Alertmanager. No alert is known to reach anyone.")
+            return
+        self._config = self._monitor.notifiers[0].config
+        self._speed_up_routes(Routes(self._config, self._iter_labels(alerts, namespaces)))
+        if not Delivery(stack, time.time()).list_heartbeat_receivers():
+            try:
+                self._add_heartbeat()
+            except AlertingError as error:
+                self.todo.append(f"Route the alert Watchdog to a dead man's switch outside of the cluster. {error}")
+
+    def _set(self, path: str, value: Any, purpose: str) -> None:
+        *parents, name = path.split(".")
+        section = self.values
+        for parent in parents:
+            section = section.setdefault(parent, {})
+        section[name] = value
+        if purpose not in self.purposes:
+            self.purposes.append(purpose)
+
+    def _add_replicas(self) -> None:
+        if len(self._servers.prometheus) == 1:
+            self._set("prometheus.prometheusSpec.replicas", 2, "a second Prometheus")
+        if len(self._servers.alertmanagers) == 1:
+            self._set("alertmanager.alertmanagerSpec.replicas", 2, "a second Alertmanager")
+
+    def _shorten_intervals(self) -> None:
+        for metric, path, limit in _INTERVALS:
+            keys = self._monitor.api.find_instances(metric) & self._monitor.targets.keys()
+            targets = [self._monitor.targets[key] for key in keys]
+            own = [one for one in targets if one.labels.get("namespace") == self._servers.kubectl.namespace]
+            if any(one.interval > limit for one in own):
+                self._set(f"{path}.interval", f"{limit}s", "shorter scrape intervals")
+                # The operator rejects a monitor whose own timeout is longer than its interval.
+                if any(one.timeout > limit for one in own):
+                    self._set(f"{path}.scrapeTimeout", f"{limit}s", "shorter scrape intervals")
+
+    def _iter_labels(self, alerts: Sequence[Object], namespaces: Collection[str]) -> Iterator[Labels]:
+        for rule in (one for one in alerts if one["alert"] not in HEARTBEAT_ALERTS):
+            for namespace in sorted({"", self._servers.kubectl.namespace, *namespaces}):
+                labels = {**rule["labels"], "alertname": rule["alert"], "namespace": namespace}
+                if sent := relabel(self._monitor.config, labels):
+                    yield sent
+
+    def _speed_up_routes(self, routes: Routes) -> None:
+        if routes.unrouted:
+            self.todo.append(
+                'Route severity="critical" to a receiver, whatever the namespace. Now, critical alerts such as '
+                f"{max(routes.unrouted)} can reach nobody."
+            )
+        obstacle = self._explain_foreign_config()
+        manual = routes.slow if obstacle else set(filter(is_from_resource, routes.slow))
+        if manual:
+            self.todo.append(
+                f"Let the routes to {', '.join(sorted(manual))} group by ['...'] and wait {GROUP_WAIT}s. They are in "
+                f"{obstacle or 'an AlertmanagerConfig'}, so Helm values cannot change them."
+            )
+        if routes.slow - manual:
+            self._set("alertmanager.config.route.routes", routes.build_list(), "faster routes")
+        if routes.list_missing_tests() and not obstacle:
+            self._set("alertmanager.config.route.routes", routes.build_list(), "routes for test_alert_delivery")
+
+    def _explain_foreign_config(self) -> str:
+        """Return where the root route is, or "" if the chart's values may have it."""
+        if not self._servers.alertmanagers:
+            return "an Alertmanager outside of the stack"
+        owner = self._servers.alertmanagers[0].owner
+        if name := get_field(owner, "spec", "alertmanagerConfiguration", "name"):
+            return f"the AlertmanagerConfig {name}"
+        secret = owner["spec"].get("configSecret")
+        return f"the Secret {secret}" if secret and secret != f"alertmanager-{owner['metadata']['name']}" else ""
+
+    def _add_heartbeat(self) -> None:
+        """Values cannot add a receiver, because they would replace the list that has the user's secrets."""
+        if not self._servers.alertmanagers:
+            raise AlertingError("Its Alertmanager is outside of the stack.")
+        pod = self._servers.alertmanagers[0]
+        labels = choose_labels(pod.owner, "alertmanagerConfig", self._servers.read_namespace_labels(pod.namespace), {})
+        # By default, an AlertmanagerConfig gets only the alerts of its namespace, and Watchdog has none.
+        if get_field(pod.owner, "spec", "alertmanagerConfigMatcherStrategy", "type") not in ("None", _ANY_NAMESPACE):
+            for name in (one["name"] for one in self._config["receivers"]):
+                if name.startswith(f"{pod.namespace}/") and f"/{HEARTBEAT_NAME}/" not in name:
+                    raise AlertingError(f"The values for that would also change which alerts {name} gets.")
+            path = "alertmanager.alertmanagerSpec.alertmanagerConfigMatcherStrategy.type"
+            self._set(path, _ANY_NAMESPACE, "the heartbeat")
+        route = {
+            "receiver": "heartbeat",
+            "matchers": [{"name": "alertname", "matchType": "=", "value": "Watchdog"}],
+            "groupWait": HEARTBEAT["group_wait"],
+            "groupInterval": HEARTBEAT["group_interval"],
+            "repeatInterval": HEARTBEAT["repeat_interval"],
+        }
+        webhook = {"urlSecret": {"name": HEARTBEAT_NAME, "key": "url"}, "sendResolved": False}
+        self.heartbeat = {
+            "apiVersion": f"{GROUP}/v1alpha1",
+            "kind": "AlertmanagerConfig",
+            "metadata": {"name": HEARTBEAT_NAME, "namespace": pod.namespace, "labels": labels},
+            "spec": {"route": route, "receivers": [{"name": "heartbeat", "webhookConfigs": [webhook]}]},
+        }

@@ -1,0 +1,105 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide how each workload is watched, and say what is missing."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from ...base.untrusted import DataError
+from ..assessment.stack import Monitor
+from . import scraping
+from .alerts import select_state
+from .record import Record
+from .telemetry import enable_telemetry
+from .workloads import BACKUP, SHIPPER, VAULT, Found, Workload
+
+_TITLES = {VAULT: "Vault", SHIPPER: "Fluent Bit", BACKUP: "the backup CronJob"}
+
+
+class Watch:
+    """The workloads that exist, and those of the record, except the ones in `ignore`."""
+
+    def __init__(self, found: Sequence[Found], earlier: Record, ignore: Collection[str]) -> None:
+        known = {(one.kind, str(one)): replace(one) for one in earlier.workloads}
+        for workload in (one.workload for one in found):
+            before = known.pop((workload.kind, str(workload)), workload)
+            workload.job, workload.has_state, workload.server_name = before.job, before.has_state, before.server_name
+        everything = sorted([*(one.workload for one in found), *known.values()], key=str)
+        self.workloads = [one for one in everything if not one.is_among(ignore)]
+        self.ignored = [one for one in everything if one.is_among(ignore)]
+        self.found = [one for one in found if one.workload in self.workloads]
+        self._lost = [one for one in known.values() if one in self.workloads]
+
+    def observe(self, monitor: Monitor) -> None:
+        """Note the sources that work. One that has worked stays, because its failure must fire an alert."""
+        for found in self.found:
+            workload = found.workload
+            if workload.kind != BACKUP:
+                workload.job = scraping.find_job(monitor, found) or workload.job
+            if workload.kind != SHIPPER and monitor.api.query(select_state(workload)):
+                workload.has_state = True
+
+    def list_new_configs(self) -> list[tuple[Workload, str]]:
+        """Return each Vault that cannot be scraped without a new configuration, which may have secrets."""
+        configs = []
+        for found in (one for one in self.found if one.config and not one.workload.job):
+            # If the configuration is not understood, a scrape shows whether it works.
+            with suppress(DataError):
+                config = enable_telemetry(found.config, found.api_port)
+                if config != found.config:
+                    configs.append((found.workload, config))
+        return configs
+
+    def list_to_scrape(self, monitor: Monitor) -> list[Workload]:
+        """Return the workloads that need our PodMonitor."""
+        closed = [vault for vault, _config in self.list_new_configs()]
+        jobs = {target.job for target in monitor.targets.values()}
+        served = [one for one in self.workloads if one.job in jobs and not one.job.endswith(scraping.name_monitor(one))]
+        return [one for one in self.workloads if one.port and one not in closed + served]
+
+    def iter_lines(self) -> Iterator[str]:
+        """Yield the sources of each workload."""
+        for one in self.workloads:
+            sources = [f"the job {one.job}"] if one.job else []
+            if one.has_state:
+                sources.append("kube-state-metrics")
+            state = f"watched through {' and '.join(sources)}" if sources else "NOT WATCHED"
+            pods = f" with {len(one.pods)} pods" if len(one.pods) > 1 else ""
+            yield f"{_TITLES[one.kind]} {one}{pods}: {state}"
+
+    def iter_todo(self, monitor: Monitor, applied: Collection[Workload]) -> Iterator[str]:
+        """Yield the steps that close a gap. `applied` are the workloads whose PodMonitor is in the cluster."""
+        for one in self._lost:
+            yield f"Restore {_TITLES[one.kind]} {one}, or add it to monitoring_kubernetes_ignore. It no longer runs."
+        for found in self.found:
+            one = found.workload
+            if one.kind != SHIPPER and not one.has_state:
+                yield f"Scrape kube-state-metrics with honorLabels. Prometheus has no series {select_state(one)}."
+            if one.kind != BACKUP and not (one.port or one.job):
+                yield f"Scrape each pod of {one} every 10 s. Its container has no named port for a PodMonitor."
+            if one in applied and not scraping.find_job(monitor, found):
+                yield _explain_failed_scrapes(monitor, one)
+        kinds = [one.kind for one in self.workloads]
+        if kinds.count(BACKUP) < kinds.count(VAULT):
+            yield "Run protect_vault. Not every Vault has a CronJob vault-snapshot, and no other backup is watched."
+
+
+def _explain_failed_scrapes(monitor: Monitor, workload: Workload) -> str:
+    targets = scraping.list_own_targets(monitor, workload)
+    start = f"Let Prometheus scrape each pod of {workload}."
+    if not targets:
+        return (
+            f"{start} The PodMonitor has no targets. Check that the pods run, that Prometheus may list them, and that "
+            "ignoreNamespaceSelectors is off."
+        )
+    errors = [f"{one.instance}: {one.error:.300}" for one in targets if one.error]
+    problem = min(errors, default="The known metrics are missing")
+    if "x509" in problem:
+        return f"{start} {problem}. Set VAULT_CACERT, and VAULT_TLS_SERVER_NAME to a name in the certificate."
+    if workload.kind == VAULT:
+        return f"{start} {problem}. Check the NetworkPolicies, and that the pod was restarted with its telemetry."
+    return f"{start} {problem}. Check the NetworkPolicies, and that Fluent Bit has http_server on."
