@@ -3,8 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_log_pipeline
 #
-# At the end, playbooks/prove_log_pipeline.yml logs one line on every host, and searches for it in every backend. The
-# header of that file describes the log_pipeline_* variables.
+# At the end, playbooks/prove_log_pipeline.yml logs one line on every host, and searches for it in every backend. See docs/guides/logs.md.
 #
 # With -e fluent_bit_kubernetes=NAMESPACE, the playbook contacts no host. It configures Fluent Bit's Helm chart, and verifies
 # delivery if the chart is installed. With only fluent_bit_manifest, it writes a ConfigMap, and skips verification.

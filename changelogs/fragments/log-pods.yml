@@ -5,7 +5,5 @@ minor_changes:
     has the new option ``namespace`` for that.
   - With the same variable, ``prove_log_pipeline`` logs its marker from one pod on each node, and searches a backend in the cluster
     through a port-forward. ``log_pipeline_nodes`` selects the nodes.
-  - The variable ``fluent_bit_manifest_apply`` needs ``kubectl`` instead of ``kubernetes.core``. ``K8S_AUTH_KUBECONFIG`` and
-    ``K8S_AUTH_CONTEXT`` still select the cluster. In place of ``K8S_AUTH_HOST``, use a kubeconfig.
 bugfixes:
   - The input ``containers`` skipped all pods of a namespace whose name begins with ``fluent-bit-``.

@@ -11,8 +11,9 @@ items:
     metadata:
       name: custodes-fluent-bit
     rules:
-      # With server-side apply, resourceNames also restricts the verb create.
-      - {apiGroups: [""], resources: [configmaps], resourceNames: [fluent-bit-config], verbs: [get, create, patch, delete]}
+      # Kubernetes cannot limit `create` to a name.
+      - {apiGroups: [""], resources: [configmaps], verbs: [create]}
+      - {apiGroups: [""], resources: [configmaps], resourceNames: [fluent-bit-config], verbs: [get, patch, delete]}
 
   # With fluent_bit_kubernetes, also bind the next two. The namespace allows hostPath volumes, so this Role can give root access to the nodes.
   #   kubectl -n logging create rolebinding custodes-fluent-bit-chart --role=custodes-fluent-bit-chart --user=USER

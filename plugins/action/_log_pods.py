@@ -6,22 +6,25 @@
 from __future__ import annotations
 
 import json
-import os
 import shlex
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    CustodesError,
+    KubectlError,
+    LogsError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import (
     chart,
     daemon_set,
-    kubernetes,
     marker_pods,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import Backend
@@ -29,18 +32,19 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options 
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.pipeline import validate_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl, ask_to_apply
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl_objects import apply_objects
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import pin_context
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest, write_file
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide
 
 Result = dict[str, Any]
 SPEC: dict[str, dict[str, Any]] = {
     "step": {"type": "str", "required": True, "choices": ["present", "absent", "prove"]},
-    "namespace": {"type": "str", "default": ""},
+    "namespace": {"type": "str", "required": True},
     "manifest": {"type": "str"},
-    "apply": {"type": "bool", "default": False},
+    "apply": {"type": "bool"},
     "nodes": {"type": "str", "default": ""},
     "wait": {"type": SECONDS, "default": 30.0},
 }
@@ -57,12 +61,9 @@ class ActionModule(Action):
         """Run the task."""
         super().run(tmp, task_vars)
         options = self.validate_argument_spec(argument_spec=SPEC)[1]
-        # A play can select the cluster with the keyword `environment`. Each task has its own process.
-        for variables in to_plain(self._templar.template(self._task.environment or [])):
-            os.environ.update({name: str(value) for name, value in variables.items()})
         if options["step"] == "prove":
             return self._prove(options)
-        secrets = evaluate(self._templar, "fluent_bit_secrets") if options["namespace"] else {}
+        secrets = evaluate(self._templar, "fluent_bit_secrets")
         try:
             if options["step"] == "absent":
                 return {"changed": self._remove(options)}
@@ -75,7 +76,9 @@ class ActionModule(Action):
     def _agrees(self, kubectl: Kubectl, options: Mapping[str, Any], change: str) -> bool:
         place = kubectl.describe_place()
         Display().display(f"Fluent Bit's objects belong in {place}.")
-        return options["apply"] or self._task.check_mode or ask_to_apply(partial(ask, is_secret=False), change, place)
+        if options["apply"] is not None:
+            return bool(options["apply"])
+        return self._task.check_mode or ask_to_apply(partial(ask, is_secret=False), change, place)
 
     def _deploy(self, options: Mapping[str, Any], secrets: Mapping[str, str]) -> Result:
         kubectl, manifest = _open_kubectl(options["namespace"]), options["manifest"]
@@ -92,8 +95,6 @@ class ActionModule(Action):
         if secret:
             objects.append(secret)
         has_changed = apply_objects(kubectl, objects, check_mode=self._task.check_mode)
-        if not options["namespace"]:
-            return {"changed": has_changed}
         has_removed_file = self._write_secret(manifest, None)
         result = self._restart(kubectl, manifest, has_changed)
         return {**result, "changed": result["changed"] or has_removed_file}
@@ -120,12 +121,12 @@ class ActionModule(Action):
         return {"changed": needs_restart, "is_installed": True}
 
     def _remove(self, options: Mapping[str, Any]) -> bool:
-        kubectl, is_for_chart = _open_kubectl(options["namespace"]), bool(options["namespace"])
-        has_removed_file = is_for_chart and self._write_secret(options["manifest"], None)
+        kubectl = _open_kubectl(options["namespace"])
+        has_removed_file = self._write_secret(options["manifest"], None)
         if not self._agrees(kubectl, options, "the removal of Fluent Bit's configuration"):
             Display().warning("Only the files were removed. For the objects, set fluent_bit_manifest_apply=true.")
             return has_removed_file
-        names = daemon_set.list_removable(kubectl, is_for_chart=is_for_chart)
+        names = daemon_set.list_removable(kubectl)
         if names and not self._task.check_mode:
             kubectl.run("delete", *names, "--wait=false")
         return has_removed_file or bool(names)
@@ -135,7 +136,7 @@ class ActionModule(Action):
         return write_file(chart.name_file(manifest, "secret"), text, 0o600, check_mode=self._task.check_mode)
 
     def _prove(self, options: Mapping[str, Any]) -> Result:
-        kubectl = Kubectl(options["namespace"], role=_ROLE)
+        kubectl = _open_kubectl(options["namespace"])
         place = kubectl.describe_place()
         Display().display(f"Waiting for Fluent Bit and for the markers in {place}.")
         searches = evaluate(self._templar, "lookup('custodes.security_dr._log_backends', 'searches')")
@@ -154,13 +155,11 @@ class ActionModule(Action):
 
 
 def _open_kubectl(namespace: str) -> Kubectl:
-    """Without a namespace, the variables of the collection kubernetes.core can select the cluster."""
-    if namespace:
-        return Kubectl(namespace, role=_ROLE)
-    if os.environ.get("K8S_AUTH_HOST"):
-        raise LogsError("kubectl ignores K8S_AUTH_HOST, so nothing was applied. Unset it, and use a kubeconfig.")
-    kubeconfig, context = os.environ.get("K8S_AUTH_KUBECONFIG"), os.environ.get("K8S_AUTH_CONTEXT")
-    return Kubectl(kubernetes.NAMESPACE, kubeconfig, context, _ROLE)
+    kubectl = Kubectl(namespace, role=_ROLE)
+    # A run that only writes the files needs no kubectl.
+    with suppress(KubectlError):
+        return pin_context(kubectl)
+    return kubectl
 
 
 def _show_helm_command(kubectl: Kubectl, manifest: str, installed: daemon_set.DaemonSet | None) -> None:

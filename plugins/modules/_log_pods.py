@@ -34,16 +34,15 @@ options:
     required: true
     choices: [present, absent, prove]
   namespace:
-    description: Namespace of the chart. Without it, there is only a ConfigMap, in the namespace C(logging).
+    description: Namespace of the chart.
     type: str
-    default: ""
+    required: true
   manifest:
     description: File of the ConfigMap.
     type: str
   apply:
-    description: Whether to change the cluster without asking.
+    description: Whether to change the cluster. If not set, the action asks.
     type: bool
-    default: false
   nodes:
     description: Label selector of the nodes to verify.
     type: str

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The PrometheusRule, applied with the example of the guide and with our Roles.
+"""The PrometheusRule, without the discovery, applied with our Role.
 
 The Prometheus Operator does not run. The definition of the PrometheusRule accepts any fields.
 """
@@ -51,7 +51,7 @@ def assert_kubectl_applies(kubernetes: Kubernetes, manifest: Path) -> None:
 
 
 def test_prometheus_rule(kubernetes: Kubernetes, namespace: str, tmp_path: Path) -> None:
-    variables, name = read_example("docs/guides/monitoring.md")
+    variables, name = {"monitoring_rules_kubernetes_apply": True}, "custodes.security_dr.deploy_monitoring"
     manifest = tmp_path / "manifest.yml"
     variables.update(
         monitoring_rules_kubernetes_manifest=str(manifest), monitoring_rules_kubernetes_namespace=namespace

@@ -177,8 +177,8 @@ def test_kustomize_applies_all_rendered_manifests(kubernetes: Kubernetes, tmp_pa
         "fluent_bit_manifest_apply": False,
     }
     environment = {"PWD": str(tmp_path)}
-    for page in ("roles/vault_snapshot/README.md", "docs/guides/logs.md", "docs/guides/monitoring.md"):
-        variables, name = read_example(page)
+    rules = {"monitoring_rules_kubernetes_manifest": "prometheusrule.yml"}, "custodes.security_dr.deploy_monitoring"
+    for variables, name in (read_example("roles/vault_snapshot/README.md"), read_example("docs/guides/logs.md"), rules):
         written = Playbook(variables, tmp_path / "run", None, name, environment).run(**overrides)
         assert written.rc == 0, written.output
     for name in (namespace, "logging"):

@@ -136,14 +136,13 @@ def wait_for_pods(kubectl: Kubectl, nodes: Collection[str]) -> dict[str, str]:
         time.sleep(2)
 
 
-def list_removable(kubectl: Kubectl, *, is_for_chart: bool) -> list[str]:
+def list_removable(kubectl: Kubectl) -> list[str]:
     """Return the existing objects of deploy_log_pipeline as KIND/NAME. A Secret without our label is the user's."""
     objects = list_objects(kubectl, "configmap", kubernetes.NAME)
-    if is_for_chart:
-        if user := read(kubectl):
-            raise LogsError(f"The DaemonSet {user.name} needs the ConfigMap. Uninstall its Helm release first.")
-        secrets = list_objects(kubectl, "secret", chart.SECRET)
-        objects += [one for one in secrets if _LABELS.items() <= one["metadata"].get("labels", {}).items()]
+    if user := read(kubectl):
+        raise LogsError(f"The DaemonSet {user.name} needs the ConfigMap. Uninstall its Helm release first.")
+    secrets = list_objects(kubectl, "secret", chart.SECRET)
+    objects += [one for one in secrets if _LABELS.items() <= one["metadata"].get("labels", {}).items()]
     return [f"{one['kind']}/{one['metadata']['name']}" for one in objects]
 
 

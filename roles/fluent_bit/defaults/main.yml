@@ -63,5 +63,5 @@ fluent_bit_open_files: 65536
 fluent_bit_kubernetes: ""
 # Path on the controller where the role writes the configuration as a ConfigMap. If this option is set, the role does not change any host.
 fluent_bit_manifest: ""
-# Whether to apply the objects with kubectl. Otherwise, the role asks if fluent_bit_kubernetes is set.
+# Whether to apply the objects too. With fluent_bit_kubernetes, the role asks unless this is set. Without it, this needs kubernetes.core.
 fluent_bit_manifest_apply: false

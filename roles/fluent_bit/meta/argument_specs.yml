@@ -147,6 +147,8 @@ argument_specs:
         type: str
         default: ""
       fluent_bit_manifest_apply:
-        description: Whether to apply the objects with kubectl, without asking. Check mode then compares them with the cluster.
+        description: >-
+          Whether to also apply the objects. Check mode then compares them with the cluster. With O(fluent_bit_kubernetes), the role asks
+          unless this is set. Otherwise, it needs C(kubernetes.core).
         type: bool
         default: false

@@ -37,11 +37,16 @@
 - name: Apply or remove the objects, and restart outdated pods
   custodes.security_dr._log_pods:
     step: "{{ fluent_bit_state }}"
-    namespace: "{{ fluent_bit_kubernetes | default('', true) | string }}"
+    namespace: "{{ fluent_bit_kubernetes | string }}"
     manifest: "{{ __fluent_bit_manifest }}"
-    apply: "{{ fluent_bit_manifest_apply }}"
+    # hostvars lacks the role's default, so only the operator's `false` skips the question.
+    apply: "{{ fluent_bit_manifest_apply | bool or hostvars[inventory_hostname].fluent_bit_manifest_apply | default(omit) }}"
   register: __fluent_bit_applied
   delegate_to: localhost
   become: false
   run_once: true
-  when: __fluent_bit_for_chart or fluent_bit_manifest_apply | bool
+  when: __fluent_bit_for_chart
+
+- name: Apply or remove the ConfigMap
+  ansible.builtin.include_tasks: apply.yml
+  when: fluent_bit_manifest_apply | bool and not __fluent_bit_for_chart
