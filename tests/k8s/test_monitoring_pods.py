@@ -91,7 +91,7 @@ def follow_the_steps(kubernetes, stack, vault, receiver, directory):
     data = {"server.hcl": values["server"]["ha"]["raft"]["config"]}
     kubernetes.request("PATCH", f"/api/v1/namespaces/{vault.namespace}/configmaps/vault-config", {"data": data})
     secrets = f"/api/v1/namespaces/{stack.namespace}/secrets"
-    kubernetes.create(secrets, "custodes-heartbeat", stringData={"url": f"{receiver.http}/heartbeat"})
+    kubernetes.create(secrets, "custodes-heartbeat", stringData={"url": f"{receiver.http}/heartbeat\n"})
     kubernetes.kubectl("apply", f"--filename={directory}/heartbeat.alertmanagerconfig.yml")
     stack.deploy(directory / "kube-prometheus-stack.values.yml", replicas=2)
     for pod in reversed(PODS):

@@ -23,7 +23,9 @@ from .simulation import Firing
 from .stack import Monitor, Notifier, Server, Stack
 from .time_intervals import find_wait
 
-HEARTBEAT_FIX = "send a heartbeat to an outside service (alertmanager_routes_watchdog)"
+HEARTBEAT_FIX = (
+    "send a heartbeat to an outside service (alertmanager_routes_watchdog, or on Kubernetes deploy_monitoring)"
+)
 _DOUBT_FIX = "Correct that, or prove the way in a drill. A heartbeat shows that Prometheus reaches Alertmanager."
 _PEER_TIMEOUT = 15
 """Default seconds that an Alertmanager waits for each peer before it. Its API does not show the setting."""
