@@ -17,7 +17,7 @@ from ..base.errors import KubectlError
 from ..net.kubectl import REQUEST_TIMEOUT, Kubectl
 from ..net.kubernetes_objects import get_field, get_phase
 
-_METADATA = {"name": str, "uid": str, "deletionTimestamp": str}
+_METADATA = {"name": str, "uid": str, "creationTimestamp": str, "deletionTimestamp": str}
 _CONTAINER = {
     "name": str,
     "env": [{"name": str, "value": str}],
@@ -102,8 +102,14 @@ class StatefulSet:
 
     def has_volume(self, pod: str) -> bool:
         """Return whether the pod has a volume that it could start with. Raises KubectlError."""
-        claim = self.kubectl.get(f"persistentvolumeclaim/{self.volume}-{pod}", schema=_CLAIM) or {}
-        return bool((claim.get("spec") or {}).get("volumeName"))
+        return bool(self.describe_volume(pod))
+
+    def describe_volume(self, pod: str) -> str:
+        """Return the pod's claim and its age, or "" if the pod has no volume. Raises KubectlError."""
+        claim = self.kubectl.get(f"persistentvolumeclaim/{self.volume}-{pod}", schema=_CLAIM)
+        if not get_field(claim, "spec", "volumeName"):
+            return ""
+        return f"{self.volume}-{pod}, created {get_field(claim, 'metadata', 'creationTimestamp')}"
 
     def read_phase(self, pod: str) -> str:
         """Return the phase of a pod, or NOT_CREATED. Raises KubectlError."""

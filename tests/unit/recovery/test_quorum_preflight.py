@@ -384,3 +384,19 @@ def test_the_node_id_of_an_ipv6_host() -> None:
 def test_a_shared_address_does_not_identify_a_node() -> None:
     same_host_peers = [{**peer, "address": f"127.0.0.1:{number}"} for number, peer in enumerate(PEERS, 1)]
     assert find_node_id(Node("db", "https://127.0.0.1:8200", True, {}, {}), same_host_peers) is None
+
+
+@pytest.mark.parametrize("others", ["dead", "empty"])
+@pytest.mark.parametrize("remedy", ["", "kubectl patch"])
+def test_a_crashing_pod_with_its_volume_is_no_reason_for_a_restore(others: str, remedy: str) -> None:
+    survivor = replace(node(1, "dead", connected=False), data={"volume": "data-vault-1", "probe_remedy": remedy})
+    [problem] = plan([survivor, node(2, others, peers=[]), node(3, others, peers=[])], LOST, None).problems
+    assert "data-vault-1" in problem
+    assert "recover-vault.yml" not in problem
+    assert ("kubectl patch" in problem) is bool(remedy)
+
+
+def test_pods_with_a_leader_get_no_advice_to_restart() -> None:
+    nodes = [node(1, "active"), node(2, "serving"), node(3, "dead", probe_remedy="kubectl delete")]
+    [problem] = plan(nodes, ["vault-3"], None).problems
+    assert "The quorum is not lost" in problem

@@ -84,6 +84,8 @@ def plan(
             return Plan(problems=[describe_stopped_survivors(nodes, earlier_plan)])
     if earlier_plan is None and active and all(node.health.get("serving") for node in nodes):
         return Plan(NOTHING)
+    if not active and (problem := _check_probes(nodes)):
+        return Plan(problems=[problem])
     result = (
         _create_plan(nodes, lost)
         if earlier_plan is None
@@ -105,6 +107,38 @@ def plan(
     result.to_reset = [node.name for node in lost_nodes if node.connected and not node.api_reachable] + joining
     result.follow_ups = _build_follow_ups(lost_nodes, [name for name in result.lost if name not in by_name])
     return result
+
+
+def _check_probes(nodes: Sequence[Node]) -> str:
+    """Between two restarts, a pod may respond. But it would not run for long enough, and a survivor may seem lost."""
+    restarted = [node for node in nodes if node.data.get("probe_remedy")]
+    if not restarted:
+        return ""
+    names = ", ".join(node.name for node in restarted)
+    return (
+        f"Cannot recover the quorum: Kubernetes has restarted the server in {names}, which has a liveness probe. The "
+        f"chart's probe ends a server that is sealed or empty. {_describe_volumes(nodes)} Nothing was changed. Remove "
+        "the probe until the cluster works, and run this again. Under GitOps, first set "
+        f"server.livenessProbe.enabled=false. These commands keep the volumes: {restarted[0].data['probe_remedy']}"
+    )
+
+
+def _describe_volumes(nodes: Sequence[Node]) -> str:
+    """Return which pods may have the newest data."""
+    sentences = []
+    for node in nodes:
+        if node.data.get("peers"):
+            sentences.append(f"{node.name} has Raft data up to the index {node.data['index']}.")
+        elif node.data.get("volume"):
+            sentences.append(f"{node.name} cannot be inspected, but has its volume ({node.data['volume']}).")
+    if not sentences:
+        return "No pod has Raft data."
+    return f"{' '.join(sentences)} Keep these volumes, because a restore loses their writes since the snapshot."
+
+
+def _may_have_pod_data(node: Node) -> bool:
+    has_raft_data = node.data.get("has_volume") and node.data.get("peers")
+    return bool(has_raft_data or node.data.get("volume"))
 
 
 def _choose_seal_type(survivors: Sequence[Node], earlier_plan: Optional[Mapping[str, Any]]) -> Optional[str]:
@@ -209,17 +243,8 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
     without_host = _find_ids_without_host(ids, peers)
     result = Plan(RECOVER, survivors=[node.name for node in survivors], lost=unresponsive + without_host)
     problems = result.problems
-    if not survivors and any(node.api_reachable for node in nodes):
-        problems.append(
-            "Every node that responds is empty. Nothing was changed. If the other nodes have lost their data too, run "
-            "recover-vault.yml."
-        )
-        return result
     if not survivors:
-        problems.append(
-            "No node is responding to this controller. Either no node survived, or the network is down. Nothing was "
-            "changed. Run 'vault status' on the hosts. Run recover-vault.yml only if all data is lost."
-        )
+        problems.append(_describe_no_survivor(nodes))
         return result
     if any(node.is_active for node in survivors):
         problems.append(
@@ -255,6 +280,23 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
         if peer["id"] in [ids[node.name] for node in survivors]
     ]
     return result
+
+
+def _describe_no_survivor(nodes: Sequence[Node]) -> str:
+    if any(map(_may_have_pod_data, nodes)):
+        return (
+            f"No pod with data is responding. {_describe_volumes(nodes)} Nothing was changed. Find the reason with "
+            "'kubectl describe pods' and 'kubectl logs', start these pods, and run this again."
+        )
+    if any(node.api_reachable for node in nodes):
+        return (
+            "Every node that responds is empty. Nothing was changed. If the other nodes have lost their data too, run "
+            "recover-vault.yml."
+        )
+    return (
+        "No node is responding to this controller. Either no node survived, or the network is down. Nothing was "
+        "changed. Run 'vault status' on the hosts. Run recover-vault.yml only if all data is lost."
+    )
 
 
 def _find_ids_without_host(ids: Mapping[str, Optional[str]], peers: Sequence[Mapping[str, Any]]) -> list[str]:

@@ -11,12 +11,14 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 import tempfile
 from collections.abc import Mapping
 from typing import Any
 
 from ...base.errors import KubectlError, QuorumError
 from ...base.untrusted import DataError
+from ...net.kubernetes_objects import get_field
 from ...node.raft_data import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, find_peers
 from ...vault.statefulset import StatefulSet
 
@@ -58,9 +60,13 @@ def inspect_pods(statefulset: StatefulSet, path: str) -> list[dict[str, Any]]:
     """Return ``name``, ``url``, ``node_id`` and ``data`` of each pod. Raises KubectlError, QuorumError.
 
     ``data`` has the facts of `directory.inspect_data`, and ``has_volume``. If no command runs in the pod, it has
-    ``unreachable``, and the reason as ``msg``.
+    ``unreachable``, the reason as ``msg``, and ``volume``. If a pod with a liveness probe has restarted and is not
+    ready, ``probe_remedy`` has the commands that remove the probe.
     """
     data = {pod: _inspect_pod(statefulset, pod, path) for pod in statefulset.urls}
+    for pod, facts in data.items():
+        if _restarts_with_probe(statefulset, pod):
+            facts["probe_remedy"] = _format_probe_remedy(statefulset)
     ids = _index_by_pod(max(data.values(), key=lambda facts: facts.get("index", 0)))
     missing = [pod for pod in ids if pod not in data and re.fullmatch(rf"{re.escape(statefulset.name)}-\d+", pod)]
     if stopped := [pod for pod in missing if statefulset.has_volume(pod)]:
@@ -75,6 +81,24 @@ def inspect_pods(statefulset: StatefulSet, path: str) -> list[dict[str, Any]]:
     ]
 
 
+def _restarts_with_probe(statefulset: StatefulSet, pod: str) -> bool:
+    """The pod counts, and not the StatefulSet, whose changes reach only new pods."""
+    found = statefulset.kubectl.get(f"pod/{pod}", schema=dict)
+    containers = {one["name"]: one for one in get_field(found, "spec", "containers") or ()}
+    statuses = {one["name"]: one for one in get_field(found, "status", "containerStatuses") or ()}
+    status = statuses.get(statefulset.container, {})
+    has_probe = "livenessProbe" in containers.get(statefulset.container, {})
+    return has_probe and bool(status.get("restartCount")) and not status.get("ready")
+
+
+def _format_probe_remedy(statefulset: StatefulSet) -> str:
+    pod = {"containers": [{"name": statefulset.container, "livenessProbe": None}]}
+    patch = json.dumps({"spec": {"template": {"spec": pod}}}, separators=(",", ":"))
+    remove = statefulset.kubectl.build("patch", f"statefulset/{statefulset.name}", "--patch", patch)
+    restart = statefulset.kubectl.build("delete", "pods", *statefulset.urls)
+    return f"{shlex.join(remove)} && {shlex.join(restart)}"
+
+
 def _index_by_pod(data: Mapping[str, Any]) -> dict[str, str]:
     """Return the node IDs, which are random by default. The address of a peer starts with the name of its pod."""
     return {re.split(r"[.:]", peer["address"])[0]: peer["id"] for peer in data.get("peers", [])}
@@ -84,13 +108,14 @@ def _inspect_pod(statefulset: StatefulSet, pod: str, path: str) -> dict[str, Any
     try:
         statefulset.execute(pod, "true")
     except KubectlError as error:
-        return {"unreachable": True, "msg": str(error), "has_volume": statefulset.has_volume(pod)}
+        volume = statefulset.describe_volume(pod)
+        return {"unreachable": True, "msg": str(error), "has_volume": bool(volume), "volume": volume}
     try:
         lines = statefulset.execute(pod, _INSPECT, path)
         names = re.findall(r"(?m)^entry (.*)$", lines)
         index, peers = read_peers(statefulset, pod, path) if DATABASE in names else (0, [])
     except KubectlError as error:
-        return {"msg": str(error)}
+        return {"msg": str(error), "volume": statefulset.describe_volume(pod)}
     return {
         "has_volume": True,
         "present": DATABASE in names,
