@@ -90,6 +90,7 @@ _REVIEW: dict[str, Rules] = {
     "transit": {"keys/+": "read"},
     "pki": {"certs": "list"},
     "database": {"config/": "list"},
+    "kubernetes": {"config": "read"},
     "approle": {"role/+/secret-id": "list", "role/+/secret-id-accessor/lookup": "update"},
 }
 """By type of mount. A wildcard for the mount would also match the secrets of KV version 1."""

@@ -26,3 +26,21 @@ def test_audit_device_that_does_not_run(vault: FakeVault, snapshot: dict[str, An
     result = Postcheck(Survey(vault.client(URL)), snapshot).run(0, namespaces=False, databases=False)
     assert result["unchecked"] == []
     assert ("The audit device file/ is enabled but not running" in str(result["problems"])) is is_reported
+
+
+@pytest.mark.parametrize(
+    ("body", "status", "finding"),
+    [
+        ({"data": {"token_reviewer_jwt_set": True}}, 200, "auth/apps/ has"),
+        ({"data": {"token_reviewer_jwt_set": False}}, 200, ""),
+        ({"data": {}}, 200, "auth/apps/ may have"),
+        (errors("permission denied"), 403, "auth/apps/ may have"),
+        (errors(), 404, ""),
+    ],
+)
+def test_restore_to_pods_names_a_stored_reviewer_token(vault: FakeVault, body: Any, status: int, finding: str) -> None:
+    vault.on("GET", "sys/mounts", {"data": {}}).on("GET", "sys/auth", {"data": {"apps/": {"type": "kubernetes"}}})
+    vault.on("GET", "auth/apps/", {"help": ""}).on("GET", "auth/apps/config", body, status)
+    checks = Postcheck(Survey(vault.client(URL)), {"key_counts": {"core": 1}}, "bao")
+    problems = checks.run(0, namespaces=False, databases=False)["problems"]
+    assert [finding in problem for problem in problems] == [True] * bool(finding)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
@@ -37,6 +38,7 @@ class Postcheck:
     Args:
         survey: access to the cluster.
         snapshot: description of the restored snapshot. Empty after a quorum recovery.
+        pod_program: ``vault`` or ``bao`` if the nodes are pods, or else "".
 
     Attributes:
         problems: one message for each part that does not work.
@@ -45,7 +47,8 @@ class Postcheck:
             present).
     """
 
-    def __init__(self, survey: Survey, snapshot: ChosenSnapshot) -> None:
+    def __init__(self, survey: Survey, snapshot: ChosenSnapshot, pod_program: str = "") -> None:
+        self._pod_program = pod_program
         self._survey, self._snapshot, self._passport = survey, snapshot, get_passport(snapshot)
         self.problems: list[str] = []
         self.unchecked: list[str] = []
@@ -70,6 +73,8 @@ class Postcheck:
         with self._checking("plugins of the mounts"):
             for mount in mounts:
                 self._check_mount(mount)
+        if self._snapshot and self._pod_program:
+            self._check_reviewers(mounts)
         for path, count in secret_leases(self._passport).items():
             with self._checking(f"leases at {path}"):
                 self._check_leases(path, count, started_at)
@@ -149,6 +154,34 @@ class Postcheck:
         except VaultApiError as error:
             self.problems.append(f"The mount {mount['path']} fails: {hide_credentials(format_errors(error))}")
 
+    def _check_reviewers(self, mounts: Sequence[Mapping[str, Any]]) -> None:
+        """Vault does not show the token, and only an application's login could test it."""
+        for mount in mounts:
+            path, has_token = mount["path"], None
+            if mount["type"] != "kubernetes" or not path.startswith("auth/"):
+                continue
+            with self._checking(f"token_reviewer_jwt of {path}"):
+                has_token = self._has_reviewer_token(path)
+            if has_token is False:
+                continue
+            program, config = self._pod_program, shlex.quote(f"{path}config")
+            # A write replaces the whole configuration, so the command repeats the other settings.
+            self.problems.append(
+                f"The mount {path} {'has' if has_token else 'may have'} a token_reviewer_jwt from the snapshot. If its "
+                "service account was recreated, as with the namespace, every login there gets 403. In that case, save "
+                f"a new token of that account in FILE, and run: {program} read -format=json -field=data {config} | "
+                f"{program} write {config} - token_reviewer_jwt=@FILE"
+            )
+
+    def _has_reviewer_token(self, mount: str) -> bool | None:
+        """Return None if the server is too old to report it."""
+        try:
+            return self._survey.read(f"{mount}config").get("token_reviewer_jwt_set")
+        except VaultApiError as error:
+            if error.status != 404:
+                raise
+            return False
+
     def _check_connections(self, mount: str) -> None:
         for name in self._survey.keys(f"{mount}config"):
             with self._checking(f"connection {mount}config/{name}"):
@@ -191,11 +224,10 @@ def check_cluster(
 ) -> dict[str, Any]:
     """Return the result of `Postcheck.run` on the leader, and the problems of the nodes. Raises VaultError."""
     leader = client.for_listed_leader(nodes, 30) if nodes else avoid_standby_reads(client)
-    result: dict[str, Any] = dict(
-        Postcheck(Survey(leader, 60), snapshot).run(
-            parse_time(started_at), namespaces=read_health(client).product == OPENBAO, databases=databases
-        )
-    )
+    is_openbao = read_health(client).product == OPENBAO
+    program = "bao" if is_openbao else "vault"
+    checks = Postcheck(Survey(leader, 60), snapshot, program if client.connection.kubernetes else "")
+    result = checks.run(parse_time(started_at), namespaces=is_openbao, databases=databases)
     if nodes:
         result["problems"] += list_stale_names(
             read_cluster([VaultClient(client.for_node(url).connection) for url in nodes]).nodes
