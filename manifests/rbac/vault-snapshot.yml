@@ -20,5 +20,7 @@ rules:
   - {apiGroups: [batch], resources: [jobs], verbs: [get, list, create, delete]}
   - {apiGroups: [""], resources: [pods, pods/log], verbs: [get]}
   - {apiGroups: [""], resources: [pods, events], verbs: [list]}
+  # protect_vault checks whether a Service leads to the leader.
+  - {apiGroups: [""], resources: [services], verbs: [get]}
   # Helm stores the release, which the kit saves, in a Secret.
   - {apiGroups: [""], resources: [secrets], verbs: [list]}

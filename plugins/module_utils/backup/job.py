@@ -38,7 +38,7 @@ from ..snapshot.archive import SnapshotInfo
 from ..snapshot.counts import describe_key_loss
 from ..snapshot.manifest import Manifest, Origin, build_manifest
 from ..vault import auth
-from ..vault.client import VaultClient
+from ..vault.client import BALANCER_TRIES, VaultClient
 from ..vault.connection import Connection
 from ..vault.login_refusals import explaining_denials
 from ..vault.products import replication_problem
@@ -251,8 +251,7 @@ class _Run:
         if self.site and (standby_reason := self.site.get_skip_reason()):
             self._skip(standby_reason)
             return
-        client = self.client(self.settings.connection)
-        health = client.status("sys/health")[1]
+        client, health = self._connect()
         # Check this before the login, because a disaster recovery secondary refuses a login without a useful reason.
         if problem := replication_problem(client.connection.url, health):
             raise VaultConfigError(f"Cannot take a snapshot: {problem}")
@@ -312,6 +311,15 @@ class _Run:
                 upload.maintain(partial(self._keep_server_files, upload))
         self._check_escrow(snapshot.manifest, previous)
         self._check_kit(snapshot.manifest)
+
+    def _connect(self) -> tuple[VaultClient, Mapping[str, Any]]:
+        """Return a client and its node's health. A chart's Service also leads new connections to sealed pods."""
+        for _attempt in range(1 if self.settings.only_on_leader else BALANCER_TRIES):
+            client = self.client(self.settings.connection)
+            health = client.status("sys/health")[1]
+            if not health.get("sealed"):
+                break
+        return client, health
 
     def _read_restore(self, cluster_id: object) -> None:
         try:

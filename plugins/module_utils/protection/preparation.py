@@ -278,7 +278,8 @@ class Preparation:
 
     def _describe_cronjob(self, plan: Plan, logins: Logins) -> CronJob:
         target, connection = plan.answers.target, self._reader.admin.connection
-        combined = ProtectedCronJob(target.variables, target.deployed, connection, logins.get(SNAPSHOT, {}))
+        login = logins.get(SNAPSHOT, {})
+        combined = ProtectedCronJob(target.variables, target.deployed, connection, login, target.service)
         job = combined.specify(plan.answers.stores, plan.pod_heartbeat, plan.cluster.health.product or "vault")
         return replace(job, applies=target.applies)
 

@@ -25,7 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_r
 )
 from lab import archives
 from unit.backup.world import NOW, World
-from unit.vault.fake import OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
+from unit.vault.fake import HEALTH, OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
 
 API = "sys/storage/raft/snapshot"
 VALID_ARCHIVE = archives.archive()
@@ -73,6 +73,14 @@ class TestSuccess:
         assert (manifest["flagged"], manifest["index"], manifest["seal_key_id"]) == (None, 4711, "alias/vault")
         assert [destination["verification_method"] for destination in report.destinations] == ["checksum"] * 2
         assert len(world.vault.sent("GET", API)) == 1
+
+    def test_connects_again_if_a_service_leads_to_a_sealed_pod(self, world: World) -> None:
+        sealed = [Answer(503, {**HEALTH, "sealed": True})] * 2
+        login = Answer(200, {"auth": {"client_token": "hvs.login"}})
+        vault = world.vault.clear("GET", "sys/health", URL).clear("POST", "auth/approle/login")
+        vault.on("GET", "sys/health", at=URL, call=lambda _request: sealed.pop() if sealed else Answer(200, HEALTH))
+        vault.on("POST", "auth/approle/login", call=lambda _request: Answer(503, errors("sealed")) if sealed else login)
+        assert world.run(only_on_leader=False).ok
 
     def test_revokes_the_token_of_its_login(self, world: World) -> None:
         world.run()

@@ -127,6 +127,8 @@ class Estate:
         return {"auth_method": "approle", "mount_point": "custodes", "role_id": name, "secret_id": f"{name}-id"}
 
     def _get_object(self, kind, name):
+        if kind == "service":
+            return {"kind": "Service"}
         found = (one for one in self.applied if (one["kind"].lower(), one["metadata"]["name"]) == (kind, name))
         return next(found, None)
 

@@ -85,6 +85,7 @@ class ProtectedCronJob:
     deployed: Deployed
     connection: Connection
     login: Login
+    service: str
 
     def specify(self, stores: Sequence[StoreSpec], heartbeat_url: str, product: str) -> CronJob:
         """Return the CronJob with its Secret. Raises CustodesError."""
@@ -105,8 +106,8 @@ class ProtectedCronJob:
         pods, url = self.connection.kubernetes or {}, urlsplit(self.connection.url)
         vault = dict(self.login, secret_id_credential=SECRET_ID)
         attachments.secrets[SECRET_ID] = vault.pop("secret_id")
-        # The Helm charts of both products create this Service. The controller has verified the same name.
-        vault["url"] = f"{url.scheme}://{pods['statefulset']}-active.{pods['namespace']}.svc:{url.port}"
+        vault["url"] = f"{url.scheme}://{self.service}.{pods['namespace']}.svc:{url.port}"
+        # The controller has verified the same name.
         vault["tls_server_name"] = self.connection.tls_server_name or "127.0.0.1"
         if self.connection.ca_cert:
             vault["ca_cert"] = attachments.add_ca("ca.pem", self.connection.ca_cert)

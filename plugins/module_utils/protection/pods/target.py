@@ -9,10 +9,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
+from urllib.parse import urlsplit
 
 from ...backup.objective import Deployed
 from ...base.errors import KubectlError, ProtectionError
 from ...net.kubectl import Kubectl, ask_to_apply
+from ...net.kubernetes_objects import get_field
 from ...stores.spec import StoreSpec
 from ..declaration import Options
 from ..questions import Interview
@@ -33,6 +35,7 @@ class Target:
         applies: protect_vault applies the objects.
         variables: the merged ones, with the user's answers.
         deployed: the CronJob in the cluster, or else that of the manifest.
+        service: the Service through which the CronJob reaches the server.
     """
 
     place: str = ""
@@ -40,6 +43,7 @@ class Target:
     variables: Options = field(default_factory=dict)
     deployed: Deployed = field(default_factory=Deployed)
     warnings: Sequence[str] = ()
+    service: str = ""
 
     def iter_steps(self, *, runs_job: bool) -> Iterator[str]:
         """Yield the lines of the plan."""
@@ -85,7 +89,26 @@ def choose_target(run: Run, interview: Interview, stores: Sequence[StoreSpec]) -
         question = "Image of the CronJob, with the packages for Google, Azure or age"
         # Without a terminal, only check mode goes on.
         variables[IMAGE] = interview.require(IMAGE, question) or IMAGE
-    return Target(place, applies, variables, deployed, warnings)
+    service = _choose_service(run, warnings)
+    return Target(place, applies, variables, deployed, warnings, service)
+
+
+def _choose_service(run: Run, warnings: list[str]) -> str:
+    """Return the leader's Service if it can select a pod, which takes service_registration. Else that of all pods."""
+    pods = run.admin["kubernetes"]
+    kubectl, active = open_kubectl(pods), f"{pods['statefulset']}-active"
+    host = urlsplit(run.admin["url"]).hostname or ""
+    try:
+        service = kubectl.get("service", active, schema=dict)
+        pod = kubectl.get("pod", host.partition(".")[0], schema=dict)
+    except KubectlError as error:
+        warnings.append(f"Warning: Cannot check that the Service {active} leads to a pod. {error}")
+        return active
+    selector = get_field(service, "spec", "selector") or {}
+    labels = get_field(pod, "metadata", "labels") or {}
+    # A standby has the leader's labels, with other values.
+    can_select = service and selector.keys() <= labels.keys()
+    return active if can_select else str(pods["statefulset"])
 
 
 def _ask_to_apply(run: Run, interview: Interview, place: str) -> bool:
