@@ -20,6 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import recall_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import record as pod_record
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import Results, summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
@@ -86,23 +88,36 @@ class ActionModule(Action):
     def _write_kit(self) -> dict[str, Any]:
         plan = self._plan
         kit = CurrentKit(self._templar, self._variables, plan.kit_directory)
-        options, of_namespace = self._add_namespace(kit.path)
-        result = kit.write(plan.kit_password, options, check_mode=self._task.check_mode)
+        if job := to_plain(self._variables.get("__vault_protect_prepared", {}).get("cronjob")):
+            result = self._write_with_namespace(kit, job)
+        else:
+            result = kit.write(plan.kit_password, plan.kit, check_mode=self._task.check_mode)
         earlier = self._variables.get(Registered.SERVERS.value, {}).get("notes", ())
-        notes = [*kit.advise_on_copies(plan.kit_password, plan.kit_before), *earlier, *result["notes"], *of_namespace]
+        notes = [*kit.advise_on_copies(plan.kit_password, plan.kit_before), *earlier, *result["notes"]]
         return {**result, "notes": list(dict.fromkeys(notes))}
 
-    def _add_namespace(self, kit: Path) -> tuple[dict[str, Any], list[str]]:
-        """Return the kit's options, and notes. The backups work without the saved namespace."""
-        options = self._plan.kit
-        job = to_plain(self._variables.get("__vault_protect_prepared", {}).get("cronjob"))
-        if not job:
-            return options, []
+    def _write_with_namespace(self, kit: CurrentKit, job: Mapping[str, Any]) -> dict[str, Any]:
+        """Write the kit of pods, and then its record. The backups work without the saved namespace."""
+        plan, check_mode = self._plan, self._task.check_mode
+        version, nodes = pod_record.observe(plan.connection, may_log_in=not check_mode)
         try:
             manifest = Path(controller_path(job["settings"]["manifest"])).read_text("utf-8")
-            return saved_namespace.capture(options, manifest, job["secret"], recall_namespace(kit), parse_manifest)
+            old = recall_namespace(kit.path)
+            options, notes = saved_namespace.capture(plan.kit, manifest, job["secret"], old, parse_manifest, version)
         except (CustodesError, OSError) as error:
-            return options, [f"The kit lacks the current Helm release and CronJob. {error}"]
+            options, notes = plan.kit, [f"The kit lacks the current Helm release and CronJob. {error}"]
+        result = kit.write(plan.kit_password, options, check_mode=check_mode)
+        if "namespace" in options and not check_mode:
+            has_changed, warnings = self._record(job, pod_record.describe(options["namespace"], nodes))
+            result["changed"] |= has_changed
+            notes += [hide(warning, {"stores": plan.stores}, [job["secret"]["stringData"]]) for warning in warnings]
+        return {**result, "notes": [*result["notes"], *notes]}
+
+    def _record(self, job: Mapping[str, Any], record: dict[str, Any]) -> tuple[bool, list[str]]:
+        if job["applies"] and job["settings"]["verify"]:
+            kubectl = open_kubectl(self._plan.connection["kubernetes"], job["settings"]["namespace"])
+            return pod_record.write_with_job(kubectl, record)
+        return pod_record.write_from_controller(self._plan.stores, record)
 
     def _assess(self) -> dict[str, Any]:
         plan, args = self._plan, self._args

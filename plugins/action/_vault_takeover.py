@@ -24,7 +24,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_acc
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import SPARE
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import LOGINS
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import record as pod_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import takeover as pod_takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import RECOVERY
@@ -136,10 +138,14 @@ class ActionModule(Action):
         try:
             if gaps := takeover.list_gaps(variables, has_writing_key="store_credentials" in request):
                 raise ProtectionError(" ".join(gap.value for gap in gaps))
-            return {**updated, "changed": True, "snapshot": pod_takeover.start_backups(objects, request)}
+            snapshot = pod_takeover.start_backups(objects, request)
         except CustodesError as error:
             problem = hide(str(error), request, [objects[0]["stringData"]])
             return {**updated, "problem": f"{problem} {updated['problem']}".strip()}
+        if not updated["problem"]:
+            warnings = _record_pods(options, request, objects[0]["metadata"]["namespace"])
+            updated["notes"] += [hide(warning, request, [objects[0]["stringData"]]) for warning in warnings]
+        return {**updated, "changed": True, "snapshot": snapshot}
 
     def _read_run(self, request: Mapping[str, Any], kit: CurrentKit) -> Run:
         reader, hosts = RunReader(self._templar, self._variables), []
@@ -162,6 +168,16 @@ class ActionModule(Action):
             installed = {"localhost": prepared}
         servers = to_plain(Registered.SERVERS.read(self._variables, "localhost"))
         return {"changed": False, **summarize_takeover(prepared, installed, servers)._asdict()}
+
+
+def _record_pods(kit: Mapping[str, Any], request: Mapping[str, Any], cronjob_namespace: str) -> list[str]:
+    """Return warnings. The new pods have new Raft IDs, so the previous record would call the kit outdated."""
+    route = {name: request[name] for name in ("kubernetes", "ca_cert", "tls_server_name") if request[name]}
+    connection = controller_connection({"url": request["urls"][0], **route}, environment=False)
+    login = kit["variables"].get(LOGINS[RECOVERY], {})
+    nodes = pod_record.observe({**connection, **login}, may_log_in=False)[1]
+    kubectl = open_kubectl(request["kubernetes"], cronjob_namespace)
+    return pod_record.write_with_job(kubectl, pod_record.describe(kit["namespace"], nodes))[1]
 
 
 def _update(kit: CurrentKit, password: str, options: Mapping[str, Any]) -> dict[str, Any]:

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import fields, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -32,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.check import check_cronjob
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import discovery, opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import (
@@ -67,6 +70,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
@@ -120,6 +124,9 @@ class ActionModule(Action):
             if isinstance(begun, Context):
                 if kit := begun.journal.get(NamespaceRun).kit:
                     begun.decrypt = CurrentKit(self._templar, task_vars or {}, kit).decrypt
+                    begun.parse = parse_manifest
+                if settings.quorum and begun.run.kubernetes:
+                    begun.check_cronjob = partial(_check_cronjob, begun.run.kubernetes, task_vars or {})
                 for url, host in begun.run.hosts.items():
                     Route.detour.assign(url, host)
                 return procedures.advance(begun, through, args["answers"])
@@ -239,6 +246,14 @@ def _read_saved_servers(variables: Mapping[str, Any]) -> SavedServers:
     except CustodesError as error:
         Display().warning(f"This recovery needs running servers, because it cannot build them. {error}")
         return SavedServers()
+
+
+def _check_cronjob(pods: Mapping[str, str], variables: Mapping[str, Any]) -> tuple[bool | None, str]:
+    kit, saved = find_kit(variables.get("ansible_inventory_sources", ())), None
+    # The kit only knows whether the CronJob is in another namespace.
+    with suppress(CustodesError):
+        saved = read_namespace(kit) if kit else None
+    return check_cronjob(pods, saved)
 
 
 def _survey_namespace(settings: Settings, variables: Mapping[str, Any]) -> tuple[Settings, NamespaceRun]:

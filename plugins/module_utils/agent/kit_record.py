@@ -40,14 +40,15 @@ class RecordKit:
     def add_arguments(parser: argparse.ArgumentParser) -> None:
         """Add this command's options."""
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
+        parser.add_argument("--record", metavar="JSON", help="default: the standard input")
 
     @staticmethod
     def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
-        """Read the arguments of `describe_kit` as JSON from stdin. Return the exit code. Raises ConfigError."""
+        """Read the arguments of `describe_kit` as JSON. Return the exit code. Raises ConfigError."""
         enable_site_packages()
         from ..backup.settings import Settings  # noqa: PLC0415
         from ..base.untrusted import DataError, load_json  # noqa: PLC0415
-        from ..catalog.kit_record import describe_kit, write_kit_record  # noqa: PLC0415 - detection runs without hvac
+        from ..catalog.kit_record import describe_kit, write_everywhere  # noqa: PLC0415 - detection runs without hvac
 
         config = read_config(options.config, environ)
         config.pop("heartbeat", None)
@@ -57,15 +58,11 @@ class RecordKit:
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}") from error
         try:
-            record = describe_kit(**load_json(sys.stdin.read(), _REQUEST))
+            record = describe_kit(**load_json(options.record or sys.stdin.read(), _REQUEST))
         except (DataError, TypeError) as error:
-            raise ConfigError(f"Cannot use the standard input: {error}. Nothing was changed.") from error
-        has_changed, problems = False, []
-        for destination in settings.destinations:
-            try:
-                has_changed |= write_kit_record(destination.store, record, time.time())
-            except FileError as error:
-                problems.append(str(error))
+            raise ConfigError(f"Cannot use the record: {error}. Nothing was changed.") from error
+        stores = [destination.store for destination in settings.destinations]
+        has_changed, problems = write_everywhere(stores, record, time.time())
         if settings.metrics_file and not problems:
             _end_alert(str(settings.metrics_file))
         out.write(json.dumps({"changed": has_changed, "problems": problems}) + "\n")

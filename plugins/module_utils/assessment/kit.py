@@ -35,6 +35,8 @@ def judge_rebuild(estate: Estate) -> Rebuild:
         return Rebuild(NEEDS_BINARY, f"{needs_binary} the program is not in the store.")
     version = _get_version(estate)
     if any(parse_version(saved) < parse_version(version) for saved in record.versions):
+        if estate.cluster.pods:
+            return Rebuild(NO, f"The kit's Helm release is older than {version}.")
         return Rebuild(NEEDS_BINARY, f"{needs_binary} the saved program is older than {version}.")
     return Rebuild(YES, "The kit can rebuild the machines.")
 

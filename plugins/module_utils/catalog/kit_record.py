@@ -25,7 +25,7 @@ from .evidence import read_if_present
 
 FORMAT = 1
 OUTDATED = "The recovery kit is outdated"
-ADVICE = "Run protect_vault with an inventory of the current nodes, and replace the copies of the kit."
+ADVICE = "Run protect_vault, for hosts with an inventory of the current nodes, and replace the copies of the kit."
 _SECONDS = 60.0
 """The time that one store may add to a backup."""
 _FIELDS = {
@@ -104,6 +104,17 @@ def write_kit_record(store: Store, record: KitRecord, now: float) -> bool:
     with isolate_store(store):
         store.write_manifest(KIT_RECORD, {"format": FORMAT, **record._asdict(), "written_at": int(now)})
     return True
+
+
+def write_everywhere(stores: Iterable[Store], record: KitRecord, now: float) -> tuple[bool, list[str]]:
+    """Return whether a store has changed, and the errors of the stores that did not get the record."""
+    has_changed, problems = False, []
+    for store in stores:
+        try:
+            has_changed |= write_kit_record(store, record, now)
+        except FileError as error:
+            problems.append(str(error))
+    return has_changed, problems
 
 
 def find_newest(records: Iterable[object], cluster_id: str | None) -> KitRecord | None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Optional
 
@@ -26,8 +26,8 @@ Decrypt = Callable[[str], Optional[str]]
 
 _START = "---\n"
 _FIELDS = {
-    **dict.fromkeys(("namespace", "statefulset", "context", "release", "chart", "obstacle"), str),
-    **{name: [str] for name in ("urls", "needs", "cronjob_needs")},
+    **dict.fromkeys(("namespace", "statefulset", "context", "release", "chart", "obstacle", "version"), str),
+    **{name: [str] for name in ("urls", "needs", "cronjob_needs", "warnings")},
     "cronjob": [dict],
     "kit": dict,
 }
@@ -44,6 +44,8 @@ class SavedNamespace:
         needs, cronjob_needs: the objects that the operator must bring for the server and the backups, as KIND/NAME.
         cronjob: the CronJob and its objects, without the Secret.
         kit: the options of vault_recovery_kit, without the path, the password and the variables.
+        warnings: why the saved release may differ from the running one.
+        version: that of the server when the release was saved, or "".
     """
 
     namespace: str
@@ -57,6 +59,8 @@ class SavedNamespace:
     cronjob: list[dict[str, Any]]
     cronjob_needs: list[str]
     kit: dict[str, Any]
+    warnings: list[str] = field(default_factory=list)
+    version: str = ""
 
 
 def format_namespace(saved: SavedNamespace) -> str:

@@ -14,7 +14,7 @@ import subprocess
 import tarfile
 import tempfile
 import zlib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import IO, Any
 
 from ..base.command_output import hide_in_output
@@ -23,22 +23,31 @@ from ..base.redaction import list_values, mask_values
 from ..base.text import shorten_output
 from ..base.untrusted import load_json
 from .kubectl import Kubectl
+from .kubernetes_objects import get_field
+
+Parse = Callable[[str], list[dict[str, Any]]]
+"""Returns the objects of a manifest. Raises CustodesError."""
 
 _INSTALL_SECONDS = 300
 _LABEL = "installed-by=custodes"
 _MIN_SECRET_LENGTH = 8
+_WRAPPER = "templates/custodes.yaml"
 
 
-def read_release(kubectl: Kubectl, name: str) -> dict[str, Any]:
-    """Return the deployed revision, with ``chart``, ``manifest`` and its values in ``config``, or {}.
+def read_revisions(kubectl: Kubectl, name: str) -> list[dict[str, Any]]:
+    """Return the deployed revision and all later ones, oldest first. Helm does not roll back a failed upgrade.
 
-    After ``helm install --wait`` has timed out on sealed pods, there is only a failed revision, which counts then.
+    Each has ``version``, ``info``, ``chart``, ``manifest``, and its values in ``config``. After ``helm install --wait``
+    has timed out on sealed pods, there is only a failed revision.
     """
-    for status in ("deployed", "failed"):
-        found = kubectl.get("secrets", f"--selector=owner=helm,name={name},status={status}", schema=dict)
-        if secrets := (found or {}).get("items"):
-            return _decode(max(secrets, key=lambda secret: int(secret["metadata"]["labels"]["version"])))
-    return {}
+    selector = f"--selector=owner=helm,name={name},status notin (superseded,uninstalled)"
+    secrets = get_field(kubectl.get("secrets", selector, schema=dict), "items") or []
+    revisions: list[dict[str, Any]] = []
+    for secret in sorted(secrets, key=lambda secret: -int(secret["metadata"]["labels"]["version"])):
+        revisions.insert(0, _decode(secret))
+        if revisions[0]["info"]["status"] == "deployed":
+            break
+    return revisions
 
 
 def _decode(secret: Mapping[str, Any]) -> dict[str, Any]:
@@ -73,12 +82,39 @@ def discard_interrupted(kubectl: Kubectl, name: str) -> None:
 
 def install(kubectl: Kubectl, name: str, chart: Mapping[str, Any], values: Any, *, creates_namespace: bool) -> None:
     """Install or upgrade a release without its hooks, which could initialize Vault."""
-    options = {"kubeconfig": kubectl.kubeconfig, "kube-context": kubectl.context, "namespace": kubectl.namespace}
-    command = ["helm", "upgrade", "--install", "--no-hooks", "--values=-", f"--labels={_LABEL}"]
-    command += [f"--{option}={value}" for option, value in options.items() if value]
+    arguments = ["upgrade", "--install", f"--labels={_LABEL}"]
     if creates_namespace:
-        command.append("--create-namespace")
-    failure = f"'helm upgrade --install {name}' failed in the namespace {kubectl.namespace}"
+        arguments.append("--create-namespace")
+    _run(kubectl, arguments, name, chart, values)
+
+
+def render(kubectl: Kubectl, name: str, chart: Mapping[str, Any], values: Any) -> str:
+    """Return the manifest that `install` would apply. It can have secrets."""
+    # Helm asks the cluster for these facts only if it may also read every object of the release.
+    version = re.search(r'"gitVersion":\s*"([^"]+)"', kubectl.run("get", "--raw=/version"))
+    arguments = ["template", *(f"--api-versions={api}" for api in kubectl.run("api-versions").split())]
+    if version:
+        arguments.append(f"--kube-version={version[1]}")
+    return _run(kubectl, arguments, name, chart, values)
+
+
+def wrap_manifest(chart: Mapping[str, Any], manifest: str) -> dict[str, Any]:
+    """Return a chart with the same name that has only this manifest. In Helm 4, a post-renderer needs a plugin."""
+    file = {"name": "manifest", "data": base64.b64encode(manifest.encode()).decode()}
+    template = {"name": _WRAPPER, "data": base64.b64encode(b'{{ .Files.Get "manifest" }}').decode()}
+    return {"metadata": chart["metadata"], "files": [file], "templates": [template]}
+
+
+def is_wrapped(chart: Mapping[str, Any]) -> bool:
+    """Return whether a chart is from `wrap_manifest`."""
+    return any(template["name"] == _WRAPPER for template in chart["templates"])
+
+
+def _run(kubectl: Kubectl, arguments: list[str], name: str, chart: Mapping[str, Any], values: Any) -> str:
+    options = {"kubeconfig": kubectl.kubeconfig, "kube-context": kubectl.context, "namespace": kubectl.namespace}
+    command = ["helm", *arguments, "--no-hooks", "--values=-"]
+    command += [f"--{option}={value}" for option, value in options.items() if value]
+    failure = f"'helm {arguments[0]} {name}' failed in the namespace {kubectl.namespace}"
     # Not through base/: the chart's values can have secrets, and not even a kill leaves this nameless file behind.
     with tempfile.TemporaryFile() as archive:
         _pack(chart, archive)
@@ -94,11 +130,14 @@ def install(kubectl: Kubectl, name: str, chart: Mapping[str, Any], values: Any, 
             )
         except subprocess.TimeoutExpired:
             raise KubectlError(f"{failure}: no result within {_INSTALL_SECONDS} s.") from None
+        except OSError as error:
+            raise KubectlError(f"{failure}: cannot start helm ({error.strerror}). Install Helm.") from None
     if result.returncode != 0:
         secrets = [value for value in list_values(values) if len(value) >= _MIN_SECRET_LENGTH]
         output = hide_in_output(mask_values(result.stderr.decode(errors="replace"), secrets))
         reason = shorten_output(" ".join(output.split())) or f"exit code {result.returncode}"
         raise KubectlError(f"{failure}: {reason.rstrip('.')}.")
+    return result.stdout.decode(errors="replace")
 
 
 def _pack(chart: Mapping[str, Any], archive: IO[bytes]) -> None:

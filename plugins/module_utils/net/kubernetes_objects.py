@@ -27,6 +27,11 @@ def get_field(value: Any, *keys: str) -> Any:
     return value
 
 
+def name_object(resource: Any) -> str:
+    """Return an object as KIND/NAME."""
+    return f"{resource.get('kind')}/{get_field(resource, 'metadata', 'name')}"
+
+
 def get_condition(resource: Any, kind: str) -> Any:
     """Return a status condition, or an empty dictionary."""
     return next((item for item in get_field(resource, "status", "conditions") or [] if item.get("type") == kind), {})

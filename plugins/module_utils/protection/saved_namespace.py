@@ -5,19 +5,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from ..base.errors import KubectlError
 from ..kit.namespace import CHART, SECRET, VALUES, SavedNamespace
 from ..net import helm
-from ..net.kubernetes_objects import get_field
+from ..net.kubernetes_objects import get_field, name_object
 from ..stores.credentials import CREDENTIALS
 from ..stores.spec import StoreSpec, read_stores
 from ..vault.statefulset import open_statefulset
 from .declaration import Options
 from .pods.manifest import NAME
+from .pods.release import check_rendering, choose_revision
 from .saved_agent import KIT_KEY
 from .storage import name_secret
 
@@ -38,13 +39,13 @@ _IN_EVERY_NAMESPACE = ("ServiceAccount/default", "ConfigMap/kube-root-ca.crt")
 
 
 def capture(
-    kit: Options, manifest: str, secret: Options, earlier: SavedNamespace | None, parse: Callable[[str], list[Options]]
+    kit: Options, manifest: str, secret: Options, earlier: SavedNamespace | None, parse: helm.Parse, version: str
 ) -> tuple[Options, list[str]]:
     """Return the options `kit` with the namespace, and notes for the user. Raises CustodesError.
 
     Args:
         manifest, secret: those of the CronJob.
-        parse: returns the documents of a YAML text.
+        version: that of the running server, or "" if it is not known.
     """
     pods, cronjob = open_statefulset(kit["variables"]["vault_recovery_kubernetes"]), parse(manifest)
     live = pods.kubectl.get(f"statefulset/{pods.name}", schema=dict) or {}
@@ -62,17 +63,24 @@ def capture(
         cronjob=cronjob,
         cronjob_needs=list_needs(cronjob, included),
         kit={name: value for name, value in kit.items() if name != "variables"},
+        version=version or (earlier.version if earlier else ""),
     )
     private, notes = {SECRET: withhold_key(secret, kit["variables"])}, []
     try:
-        if saved.release and (release := helm.read_release(pods.kubectl, saved.release)):
+        if saved.release and (revisions := helm.read_revisions(pods.kubectl, saved.release)):
+            release, warnings = choose_revision(pods.kubectl, revisions, parse)
             saved = _add_release(saved, release, list_needs([live], parse(release["manifest"])))
+            if not saved.obstacle:
+                warnings += check_rendering(pods.kubectl, saved.release, release, parse)
+            saved = replace(saved, warnings=warnings)
             private.update({CHART: release["chart"], VALUES: release.get("config") or {}})
     except KubectlError as error:
         saved = replace(saved, obstacle=f"Its Helm release is not saved: {error}")
         if earlier and earlier.release == saved.release and not earlier.obstacle:
             saved = replace(saved, obstacle="", chart=earlier.chart, needs=earlier.needs, urls=earlier.urls)
+            saved = replace(saved, warnings=earlier.warnings, version=earlier.version)
             notes.append(f"The kit keeps the Helm release of an earlier run: {error}")
+    notes += [f"Warning: {warning}" for warning in saved.warnings]
     if saved.obstacle:
         notes.append(f"The kit cannot install the server, so its page says what to deploy first. {saved.obstacle}")
     if needs := ", ".join(sorted({*saved.needs, *saved.cronjob_needs})):
@@ -130,4 +138,4 @@ def _name_product(resource: Options) -> str:
         return f"Secret/{get_field(resource, 'spec', 'secretName')}"
     if kind in ("ExternalSecret", "SealedSecret"):
         return f"Secret/{get_field(resource, 'spec', 'target', 'name') or name}"
-    return f"{kind}/{name}"
+    return name_object(resource)

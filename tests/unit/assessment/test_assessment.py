@@ -619,3 +619,9 @@ def test_the_fix_for_a_kit_with_other_nodes_does_not_use_its_inventory(nodes, us
     findings = conclude(Estate(CLUSTER, stores, NOW, None, ["/kit/inventory.yml"]))["findings"]
     (fix,) = [one["fix"] for one in findings if one["id"] == "kit_outdated"]
     assert ("/kit/inventory.yml" in fix) is uses_inventory
+
+
+def test_an_upgrade_of_the_pods_outdates_the_release_in_the_kit():
+    result = assess(store(kit=describe_kit("id", ["2.6.0"], {}, "", True)), pods=Pods("ns", "bao"))
+    assert result["kit_rebuilds"] == "no"
+    assert "kit_outdated" in [finding["id"] for finding in result["findings"]]

@@ -6,15 +6,19 @@
 from __future__ import annotations
 
 import json
+from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.check import check_cronjob
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import IMAGE, choose_target
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.questions import Interview
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 
+PODS = {"namespace": "vault", "statefulset": "vault"}
 STORE = {"type": "s3", "bucket": "backups", "prefix": "prod/"}
 
 
@@ -34,7 +38,7 @@ def choose(answer=None, store=STORE, **settings):
         assert "the namespace vault of the context production" in question or "Image" in question
         return answer
 
-    run = Run(settings, {"kubernetes": {"namespace": "vault", "statefulset": "vault"}}, ask, None, None, None)
+    run = Run(settings, {"kubernetes": PODS, "url": "https://vault-0.vault-internal:8200"}, ask, None, None, None)
     return choose_target(run, Interview(run), [StoreSpec(store)])
 
 
@@ -72,3 +76,35 @@ def test_asks_for_an_image_only_for_compiled_packages():
         None,
         "own",
     )
+
+
+@pytest.mark.parametrize(
+    ("exists", "label", "service"),
+    [(True, "vault-active", "vault-active"), (True, "other", "vault"), (False, "vault-active", "vault")],
+)
+def test_uses_the_service_of_the_leader_only_if_it_can_select_a_pod(objects, exists, label, service):
+    objects["pod"] = {"metadata": {"labels": {label: "false"}}}
+    objects["service"] = {"spec": {"selector": {"vault-active": "true"}}} if exists else {}
+    assert choose().service == service
+
+
+@pytest.mark.parametrize(
+    ("host", "is_suspended", "error", "is_running"),
+    [
+        ("vault-active.vault.svc", False, None, True),
+        ("vault", False, None, True),
+        ("vault", True, None, False),
+        ("vault", False, ProtectionError("The login is refused."), False),
+        ("vault", False, KubectlError("Denied.", "Forbidden"), None),
+        ("vault.other.svc", False, None, None),
+        (None, False, None, False),
+    ],
+)
+def test_backups_need_a_scheduled_cronjob_that_logs_in_to_these_pods(
+    monkeypatch, host, is_suspended, error, is_running
+):
+    config = {"data": {"snapshot.json": json.dumps({"vault": {"url": f"https://{host}:8200"}})}}
+    installed = [{"spec": {"suspend": is_suspended}}, config] if host else []
+    monkeypatch.setattr(job, "read_objects", Mock(return_value=installed))
+    monkeypatch.setattr(job, "run_agent", Mock(side_effect=error))
+    assert check_cronjob(PODS, None)[0] is is_running

@@ -17,7 +17,7 @@ from ...base.text import escape_line
 from ...net.kubectl import Kubectl
 from ...net.kubectl_objects import apply_objects, list_objects, send_objects
 from ...net.kubernetes_objects import CANNOT_START, describe_state, get_container_state
-from .manifest import LABELS, NAME, Object, get_pod, get_volumes
+from .manifest import LABELS, NAME, Object, build_command, get_pod, get_volumes
 
 _SELECTOR = f"--selector=app.kubernetes.io/name={NAME}"
 _TESTED = "custodes/tested-with"
@@ -25,6 +25,7 @@ _TESTED = "custodes/tested-with"
 _WARNING_SECONDS = 20
 """Kubernetes also warns about conditions that pass, such as a Secret that the kubelet does not know yet."""
 _START_SECONDS = 600
+_COMMAND_SECONDS = 300
 _NEW_NODE = ("TriggeredScaleUp", "Nominated")
 """The events of the Cluster Autoscaler and of Karpenter."""
 
@@ -68,19 +69,37 @@ def apply(kubectl: Kubectl, objects: Sequence[Object], *, check_mode: bool = Fal
 
 def run_job(kubectl: Kubectl) -> str:
     """Run the CronJob once, and return the name of the stored snapshot."""
-    template = read_cronjob(kubectl)["spec"]["jobTemplate"]["spec"]
+    spec = read_cronjob(kubectl)["spec"]["jobTemplate"]["spec"]
+    mark_untested(kubectl)
+    snapshot = _run(kubectl, "now", spec, r"Snapshot (\S+): ", "has not reported a valid snapshot")
+    kubectl.run("annotate", "cronjob", NAME, f"{_TESTED}={snapshot}", "--overwrite")
+    return snapshot
+
+
+def run_agent(kubectl: Kubectl, arguments: Sequence[str], result: str, failure: str) -> str:
+    """Run another command of the agent, with the CronJob's identity and configuration.
+
+    Args:
+        result: a pattern for the start of a line in the log. The function returns its first group.
+        failure: the outcome for the error, after "its Job".
+    """
+    job = read_cronjob(kubectl)["spec"]["jobTemplate"]
+    agent = next(one for one in get_pod(job)["containers"] if one["name"] == "custodes")
+    agent["command"] = build_command(*arguments)
+    spec = {**job["spec"], "activeDeadlineSeconds": _COMMAND_SECONDS}
+    return _run(kubectl, "task", spec, result, failure)
+
+
+def _run(kubectl: Kubectl, purpose: str, template: Object, result: str, failure: str) -> str:
     # A retry would only delay the reason. The time to live removes the Job of an interrupted run.
     spec = {**template, "backoffLimit": 0, "ttlSecondsAfterFinished": 3600}
-    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"generateName": f"{NAME}-now-"}, "spec": spec}
-    mark_untested(kubectl)
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"generateName": f"{NAME}-{purpose}-"}, "spec": spec}
     name = send_objects(kubectl, [job], "create")[0]["metadata"]["name"]
     try:
-        snapshot = _read_result(kubectl, _wait(kubectl, name))
+        return _read_result(kubectl, _wait(kubectl, name), result, failure)
     finally:
         with suppress(KubectlError):
             kubectl.run("delete", "job", name, "--wait=false")
-    kubectl.run("annotate", "cronjob", NAME, f"{_TESTED}={snapshot}", "--overwrite")
-    return snapshot
 
 
 def prune(kubectl: Kubectl) -> bool:
@@ -146,16 +165,16 @@ def _read_events(kubectl: Kubectl, name: str) -> tuple[Object, bool]:
     return warning, any(event.get("reason") in _NEW_NODE for event in events)
 
 
-def _read_result(kubectl: Kubectl, pod: Object) -> str:
+def _read_result(kubectl: Kubectl, pod: Object, result: str, failure: str) -> str:
     try:
         log = kubectl.run("logs", pod["metadata"]["name"], "--container=custodes", "--tail=200")
     except KubectlError as error:
         log = str(error)
-    stored = re.search(r"(?m)^Snapshot (\S+): ", log)
-    if stored and pod["status"]["phase"] == "Succeeded":
-        return stored[1]
+    found = re.search(f"(?m)^{result}", log)
+    if found and pod["status"]["phase"] == "Succeeded":
+        return found[1]
     reason = describe_state(pod["status"]) or describe_state(get_container_state(pod, "terminated"))
-    raise _make_error(kubectl, "has not reported a valid snapshot", f"{reason}. Its log: {log or 'empty'}")
+    raise _make_error(kubectl, failure, f"{reason}. Its log: {log or 'empty'}")
 
 
 def _make_error(kubectl: Kubectl, outcome: str, reason: str) -> ProtectionError:

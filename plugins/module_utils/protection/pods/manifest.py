@@ -32,13 +32,17 @@ CREDENTIALS_DIRECTORY = "/run/credentials"
 CONFIG_FILE = "snapshot.json"
 _LIBRARIES = "/opt/libraries"
 _RESOURCES = {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"memory": "1Gi"}}
-_COMMAND = ["python3", "-I", "/opt/custodes/custodes", "snapshot", "--once", "--config", f"/etc/custodes/{CONFIG_FILE}"]
 _RESTRICTIONS = {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}
 
 
 def build_config(settings: PodSettings) -> Options:
     """Return snapshot.json. There is only one pod, and node_exporter cannot read its files."""
     return settings.build_config() | {"only_on_leader": False}
+
+
+def build_command(*arguments: str) -> list[str]:
+    """Return the command of the agent's container."""
+    return ["python3", "-I", "/opt/custodes/custodes", *arguments, "--config", f"/etc/custodes/{CONFIG_FILE}"]
 
 
 def name_revision(content: str) -> str:
@@ -116,7 +120,7 @@ class Manifest:
             image=settings.image or settings.python_image or IMAGE,
             imagePullPolicy=settings.pull_policy,
             resources=settings.resources or (_RESOURCES if libraries else {}),
-            command=_COMMAND,
+            command=build_command("snapshot", "--once"),
             env=[{"name": name, "value": value} for name, value in environment.items()],
             securityContext=_RESTRICTIONS,
             volumeMounts=mounts,

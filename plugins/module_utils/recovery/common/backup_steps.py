@@ -39,7 +39,13 @@ def request_check(
 
 def note_backups(context: Context) -> None:
     """Save the fact ``backups``. A later step that installs agents replaces it."""
-    backups = _judge_copy(context) if context.takes_over is False else _judge(context)
+    if context.check_cronjob:
+        is_running, detail = context.check_cronjob()
+        backups = Backups(running=is_running, detail=detail)
+    elif context.takes_over is False:
+        backups = _judge_copy(context)
+    else:
+        backups = _judge(context)
     backups["detail"] = context.hide(backups["detail"].strip())
     context.save({"backups": backups})
 

@@ -74,6 +74,8 @@ class Context:
         cleanup: runs at the end of the call.
         tokens: root tokens that this call has generated or read. Messages must not show them.
         decrypt: returns the text of an encrypted file of the kit, or None.
+        parse: returns the objects of a Kubernetes manifest.
+        check_cronjob: returns whether the pods have backups, and the next step. Only a quorum recovery has it.
     """
 
     settings: Settings
@@ -84,6 +86,8 @@ class Context:
     cleanup: ExitStack = field(default_factory=ExitStack)
     tokens: list[str] = field(default_factory=list, repr=False)
     decrypt: Callable[[str], str | None] = field(default=lambda _content: None, repr=False)
+    parse: Callable[[str], list[dict[str, Any]]] = field(default=lambda _text: [], repr=False)
+    check_cronjob: Callable[[], tuple[bool | None, str]] | None = None
 
     def use_facts(self) -> None:
         """Replace the settings that this recovery has outdated: the CA of the nodes, and the snapshot."""

@@ -25,7 +25,10 @@ from ...vault.statefulset import make_kubectl, pin_context
 from ..engine.context import Context
 from ..engine.settings import Settings
 from . import plan_steps, questions
+from .moved_release import MovedRelease
 from .progress import NamespaceRun
+
+_OWNER_NAME, _OWNER_NAMESPACE = "meta.helm.sh/release-name", "meta.helm.sh/release-namespace"
 
 
 def survey(settings: Settings, kit: Path, saved: SavedNamespace) -> tuple[Settings, NamespaceRun]:
@@ -36,6 +39,7 @@ def survey(settings: Settings, kit: Path, saved: SavedNamespace) -> tuple[Settin
     kubectl = pin_context(replace(kubectl, context=None) if is_context_lost else kubectl)
     found = kubectl.get(f"statefulset/{name}", schema=dict)
     progress = NamespaceRun(str(kit), saved.release, saved.chart, saved.needs, saved.cronjob_needs)
+    progress.namespace, progress.warnings = saved.namespace, saved.warnings
     progress.lost_context = saved.context if is_context_lost else ""
     if found is None:
         _require_release(kubectl, name, saved)
@@ -87,8 +91,11 @@ def plan(context: Context) -> None:
     if questions.get_seal_type(context) == "shamir":
         context.run.seal_type = "shamir"
         context.run.key_threshold = get_passport(context.state["chosen"])["threshold"]
-    context.say(context.clean(list(_iter_plan(context))))
-    if problems := " ".join(_iter_problems(context)):
+    moved = _render_moved(context) if shutil.which("helm") else None
+    context.say(context.clean(list(_iter_plan(context, moved))))
+    for warning in progress.warnings:
+        context.warn(f"When protect_vault saved the release, it reported: {warning}")
+    if problems := " ".join(_iter_problems(context, moved)):
         if not context.run.check_mode:
             raise RecoveryError(f"Cannot install the release {progress.release}. {problems}")
         context.warn(f"The recovery would stop. {problems}")
@@ -96,7 +103,20 @@ def plan(context: Context) -> None:
 
 def _read_release(context: Context) -> tuple[dict[str, Any], dict[str, Any]]:
     kit, decrypt = Path(context.journal.get(NamespaceRun).kit), context.decrypt
-    return read_private(kit / CHART, decrypt), read_private(kit / VALUES, decrypt)
+    chart, values = read_private(kit / CHART, decrypt), read_private(kit / VALUES, decrypt)
+    # In the charts of both products, this value overrides the namespace of the release.
+    if get_field(values, "global", "namespace"):
+        values["global"]["namespace"] = _get_kubectl(context).namespace
+    return chart, values
+
+
+def _render_moved(context: Context) -> MovedRelease | None:
+    """Return the release, unless it returns to the kit's namespace."""
+    progress, kubectl = context.journal.get(NamespaceRun), _get_kubectl(context)
+    if kubectl.namespace == progress.namespace:
+        return None
+    objects = context.parse(helm.render(kubectl, progress.release, *_read_release(context)))
+    return MovedRelease(objects, context.settings.kubernetes["statefulset"], progress.namespace, kubectl.namespace)
 
 
 def _look_up(kubectl: Kubectl, name: str) -> Any:
@@ -109,19 +129,24 @@ def _look_up(kubectl: Kubectl, name: str) -> Any:
         return {}
 
 
-def _iter_plan(context: Context) -> Iterator[str]:
+def _iter_plan(context: Context, moved: MovedRelease | None) -> Iterator[str]:
     progress, kubectl = context.journal.get(NamespaceRun), _get_kubectl(context)
     yield f"Plan for {_locate(kubectl)}:"
     if progress.creates_namespace and not progress.needs:
         yield "  - Create the namespace."
     yield f"  - Install the Helm release {progress.release} from the kit: {progress.chart}, its values, and no hooks."
+    if moved and not context.takes_over:
+        omitted = ", ".join(moved.list_omitted()) or "no object"
+        yield f"  - In a rehearsal, keep the Services internal, and omit {omitted}."
+    if moved and context.takes_over is not False and (shared := ", ".join(moved.list_cluster_wide())):
+        yield f"  - In a takeover, take these objects from the release in {moved.source}, if it has them: {shared}."
     yield f"  - {plan_steps.describe_restore(context)}"
     if progress.cronjob_needs:
         yield f"  - For the backups, you must bring {', '.join(progress.cronjob_needs)}."
     yield from plan_steps.iter_purposes(context)
 
 
-def _iter_problems(context: Context) -> Iterator[str]:
+def _iter_problems(context: Context, moved: MovedRelease | None) -> Iterator[str]:
     progress, kubectl = context.journal.get(NamespaceRun), _get_kubectl(context)
     found = {name: _look_up(kubectl, name) for name in progress.needs}
     if unchecked := ", ".join(name for name in found if found[name] == {}):
@@ -131,6 +156,11 @@ def _iter_problems(context: Context) -> Iterator[str]:
         yield f"The pods need {missing} in {_locate(kubectl)}. Create {subject}, and run this again."
     if not shutil.which("helm"):
         yield "helm is not on the PATH of this host. Install Helm 3.13 or newer."
+    if moved and not moved.has_server:
+        yield (
+            f"The chart does not put the StatefulSet {moved.statefulset} into the namespace {moved.target}. "
+            f"Deploy the server yourself. 'ansible-vault view {VALUES}' shows the values."
+        )
     if context.settings.seal_lost and not context.run.is_shamir:
         yield f"Its seal is lost. Install the chart without the seal. 'ansible-vault view {VALUES}' shows the values."
     if progress.living_source and not context.settings.origin_isolated:
@@ -151,12 +181,18 @@ def install(context: Context) -> None:
     """Install the release. If that is interrupted, the next run repeats it, even if the StatefulSet exists."""
     progress, kubectl = context.journal.get(NamespaceRun), _get_kubectl(context)
     chart, values = _read_release(context)
+    moved = _render_moved(context)
+    inherited = _list_inherited(context, moved) if moved and context.takes_over else []
+    if moved and not context.takes_over:
+        chart = helm.wrap_manifest(chart, moved.format_copy())
     context.save({"rebuild": {"is_installing": True}})
     context.run.preparations.append(
         f"This run has begun to install the Helm release {progress.release} in {_locate(kubectl)}. The same command "
         "in the same directory continues there."
     )
     helm.discard_interrupted(kubectl, progress.release)
+    if inherited:
+        kubectl.run("annotate", *inherited, "--overwrite", f"{_OWNER_NAMESPACE}={kubectl.namespace}")
     helm.install(kubectl, progress.release, chart, values, creates_namespace=progress.creates_namespace)
     context.record(
         "Install the Helm release",
@@ -165,6 +201,17 @@ def install(context: Context) -> None:
         chart=progress.chart,
         place=_locate(kubectl),
     )
+
+
+def _list_inherited(context: Context, moved: MovedRelease) -> list[str]:
+    """Return the objects that the lost release has left. Helm still refuses those of any other owner."""
+    owner = {_OWNER_NAME: context.journal.get(NamespaceRun).release, _OWNER_NAMESPACE: moved.source}
+    inherited = []
+    for name in moved.list_cluster_wide():
+        annotations = get_field(_look_up(_get_kubectl(context), name), "metadata", "annotations") or {}
+        if owner.items() <= annotations.items():
+            inherited.append(name)
+    return inherited
 
 
 def await_pods(context: Context) -> None:

@@ -85,3 +85,5 @@ class NamespaceRun(Stored):
     living_source: str = ""
     is_unfinished: bool = False
     creates_namespace: bool = False
+    namespace: str = ""
+    warnings: list[str] = field(default_factory=list)
