@@ -85,13 +85,18 @@ class VaultPods:
         """Run kubectl in the namespace."""
         return self.kubernetes.kubectl(f"--namespace={self.namespace}", *arguments, stdin=stdin)
 
-    def install(self, policy: str = "Parallel", cluster_name: str = "") -> None:
+    def install(self, policy: str = "Parallel", cluster_name: str = "", **other_values: Any) -> None:
         """Install the release with new volumes, and wait until the pods that Kubernetes starts respond."""
         options = {"podManagementPolicy": policy, "retryJoin": self.retry_join, "clusterName": cluster_name}
-        values = json.dumps({**self._values, **options})
+        values = json.dumps({**self._values, **options, **other_values})
         self.kubernetes.create_volumes(len(PODS))
         self.kubernetes.helm("install", "vault", str(CHART), "-n", self.namespace, "--values=-", stdin=values)
         self.wait_running(*(PODS if policy == "Parallel" else PODS[:1]))
+
+    def upgrade(self, **values: Any) -> None:
+        """Change values of the release. This restarts no pod."""
+        options = ("-n", self.namespace, "--reuse-values", "--values=-")
+        self.kubernetes.helm("upgrade", "vault", str(CHART), *options, stdin=json.dumps(values))
 
     def initialize(self) -> None:
         """Initialize the cluster, join and unseal its pods, and wait until all are voters."""

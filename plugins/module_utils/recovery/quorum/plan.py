@@ -119,7 +119,8 @@ def _check_probes(nodes: Sequence[Node]) -> str:
         f"Cannot recover the quorum: Kubernetes has restarted the server in {names}, which has a liveness probe. The "
         f"chart's probe ends a server that is sealed or empty. {_describe_volumes(nodes)} Nothing was changed. Remove "
         "the probe until the cluster works, and run this again. Under GitOps, first set "
-        f"server.livenessProbe.enabled=false. These commands keep the volumes: {restarted[0].data['probe_remedy']}"
+        "server.livenessProbe.enabled=false. These commands need the Role in manifests/rbac/vault-install.yml, and "
+        f"keep the volumes: `{restarted[0].data['probe_remedy']}`."
     )
 
 

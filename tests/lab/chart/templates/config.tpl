@@ -5,7 +5,9 @@ metadata:
 data:
   server.hcl: |
     disable_mlock = true
+    {{- if .Values.serviceRegistration }}
     service_registration "kubernetes" {}
+    {{- end }}
     listener "tcp" {
       address         = "[::]:8200"
       cluster_address = "POD_IP:8201"

@@ -44,6 +44,13 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 3
             failureThreshold: 2
+          {{- if .Values.livenessProbe }}
+          livenessProbe:
+            httpGet: {path: "/v1/sys/health?standbyok=true", port: 8200, scheme: {{ upper .Values.scheme }}}
+            initialDelaySeconds: 10
+            periodSeconds: 2
+            failureThreshold: 2
+          {{- end }}
           volumeMounts:
             - {name: data, mountPath: /vault/data}
             - {name: config, mountPath: /config}
