@@ -7,6 +7,7 @@
 #
 # monitoring_prometheus  Address of a Prometheus, or a list. Default: the Prometheus on the first host of the group prometheus.
 # monitoring_kubernetes  NAMESPACE or NAMESPACE/NAME of a Prometheus resource, in kubectl's current context.
+# monitoring_kubernetes_ignore  Workloads that need no alerts, each as NAMESPACE or NAMESPACE/NAME.
 # monitoring_alertmanager  Addresses of the Alertmanagers, if those in prometheus.yml do not work from here or need the login.
 # monitoring_ca_cert  CA certificates on the controller. Default: the system's.
 # monitoring_username  User for basic authentication.

@@ -13,6 +13,7 @@
       host_ca_cert: "{{ monitoring_rules_ca_cert | default('', true) }}"
       promtool: "{{ monitoring_rules_promtool | default('promtool', true) }}"
       skip: "{{ monitoring_assess_skip | default([], true) }}"
+      ignore: "{{ monitoring_kubernetes_ignore | default([], true) }}"
       fail_on: "{{ monitoring_assess_fail_on | default('never', true) }}"
       directory: "{{ monitoring_assess_directory | default('.', true) | custodes.security_dr.controller_path }}"
       is_optional: "{{ __assess_monitoring_optional | default(false) }}"

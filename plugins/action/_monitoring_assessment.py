@@ -114,5 +114,6 @@ def _build_request(settings: Mapping[str, Any]) -> dict[str, Any]:
         "ca_file": "" if addresses or pods or settings["ca_cert"] else settings["host_ca_cert"],
         "promtool": settings["promtool"],
         "skip": split_list(settings["skip"]),
+        "ignore": split_list(settings.get("ignore", "")),
         "parsed": {},
     }

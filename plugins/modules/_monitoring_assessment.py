@@ -108,7 +108,7 @@ def _run(settings: dict[str, Any], password: str) -> dict[str, Any]:
         return {"changed": False, "unparsed": list(keys.values())}
     for server, key in keys.items():
         server.config = settings["parsed"][key] if key in settings["parsed"] else parse_config(server.config_text)
-    return {"changed": False, "assessment": assess(stack, promtool, settings["skip"])}
+    return {"changed": False, "assessment": assess(stack, promtool, settings["skip"], settings.get("ignore", ()))}
 
 
 if __name__ == "__main__":

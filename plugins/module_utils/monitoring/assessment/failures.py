@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, Optional
 
@@ -119,14 +119,25 @@ def _stop(node: Node) -> list[Effect]:
 
 
 class Failures:
-    """Lists the failures of each row, at the Unix time `now`. Each method raises AlertingError."""
+    """Lists the failures of each row, at the Unix time `now`. Each method raises AlertingError.
 
-    def __init__(self, estate: Estate, now: float) -> None:
+    `ignore` has the workloads of Kubernetes that are not to be played, as NAMESPACE or NAMESPACE/NAME.
+    """
+
+    def __init__(self, estate: Estate, now: float, ignore: Collection[str] = ()) -> None:
+        self._ignore = ignore
         self._estate = estate
         self._now = now
         active = estate.read('vault_core_active == 1 or probe_http_status_code{instance=~".*/sys/health"} == 200')
         nodes = estate.list_nodes("vault", "vault-health")
         self._leaders = [node for node in nodes if any(reading.view in node.views for reading in active)]
+
+    def _read_workloads(self, expression: str) -> Iterator[Reading]:
+        for reading in self._estate.read(expression):
+            namespace = reading.labels.get("namespace")
+            name = reading.labels.get("cronjob") or reading.labels.get("pod", "").rpartition("-")[0]
+            if namespace not in self._ignore and f"{namespace}/{name}" not in self._ignore:
+                yield reading
 
     def _choose(self, nodes: Sequence[Node], describe: Callable[[Node], Failure]) -> Iterator[Failure]:
         living = [node for node in nodes if not node.is_down]
@@ -199,7 +210,7 @@ class Failures:
     def _lose_unscraped_pods(self, nodes: Sequence[Node], *, is_sealed: bool) -> Iterator[Failure]:
         """Yield the loss of a Vault pod that only kube-state-metrics shows."""
         scraped = {_name_pod(view.target.labels) for node in nodes for view in node.views}
-        ready = [one for one in self._estate.read(_READY_VAULT_PODS) if _name_pod(one.labels) not in scraped]
+        ready = [one for one in self._read_workloads(_READY_VAULT_PODS) if _name_pod(one.labels) not in scraped]
         for group in self._estate.choose_groups(ready, "namespace", "pod"):
             namespace, pod = group[0].labels["namespace"], group[0].labels["pod"]
             effects = []
@@ -236,7 +247,7 @@ class Failures:
             labels = group[0].labels
             subject = labels.get("vault") or labels.get("cluster") or group[0].view.target.instance
             yield Failure(subject, self._stop_timer(group), deadline=27 * _HOUR, horizon=9 * _DAY)
-        for group in self._estate.choose_groups(self._estate.read(_CRONJOB_TIMES), "namespace", "cronjob"):
+        for group in self._estate.choose_groups(self._read_workloads(_CRONJOB_TIMES), "namespace", "cronjob"):
             cronjob = {name: group[0].labels.get(name, "") for name in ("namespace", "cronjob")}
             for event, changes in _CRONJOB_EVENTS.items():
                 effects = [effect for one in group for effect in _change(one.view, changes, **cronjob)]

@@ -27,11 +27,11 @@ MAX_CASES = 24
 """Maximum number of failures that are played for one row."""
 
 
-def assess(stack: Stack, promtool: str, skip: Collection[str] = ()) -> dict[str, Any]:
+def assess(stack: Stack, promtool: str, skip: Collection[str] = (), ignore: Collection[str] = ()) -> dict[str, Any]:
     """Return the assessment without the rows in `skip`. Each server needs its `config`. Raises AlertingError."""
     reject_unknown("row in monitoring_assess_skip:", skip, [row.id for row in ROWS])
     now = read_clock(stack.monitors[0].api)
-    catalog = Failures(Estate(stack), now)
+    catalog = Failures(Estate(stack), now, ignore)
     rows = {row: _list_failures(row, catalog, stack) for row in ROWS if row.id not in skip}
     delivery = Delivery(stack, now)
     judge = Judge(stack, delivery, [one for failures in rows.values() for one in failures], promtool, now)
