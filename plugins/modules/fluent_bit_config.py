@@ -230,8 +230,8 @@ def main() -> None:
         result = pipeline.configure(module.params, run, check_mode=module.check_mode, root=ROOT)
         if not result["validated"] and module.params["state"] == "present":
             module.warn(
-                f"{module.params['binary']} does not exist, so the configuration was not validated. To install the "
-                "package with the fluent_bit role, set fluent_bit_install to true."
+                f"{module.params['binary']} does not exist, so the configuration was not validated. With the "
+                "role, set fluent_bit_binary to the program, or on a host, set fluent_bit_install to true."
             )
         for warning in result.pop("warnings"):
             module.warn(warning)

@@ -28,7 +28,8 @@ def select_cluster(value: object) -> dict[str, Any]:
     options = controller_kubeconfig(parse_selection(value))
     kubectl = pin_context(open_kubectl(options))
     Display().display(f"Reading the monitoring in {kubectl.describe_place()}.")
-    return {**options, "context": kubectl.context}
+    options["context"] = kubectl.context
+    return {name: value for name, value in options.items() if value}
 
 
 def split_list(value: object) -> list[str]:

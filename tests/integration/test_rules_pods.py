@@ -85,6 +85,7 @@ def play(directory, changes, job="vault", overrides=None, seconds=260):
         pytest.param({"vault-1": ENDS, "active.*vault-1": "_"}, ["VaultDown vault-1"], id="deleted pod"),
         pytest.param({"(up|ready).*vault-1": FALLS}, ["VaultDown vault-1"], id="crash"),
         pytest.param({"ready.*vault-1": FALLS}, ["VaultDown vault-1"], id="not ready"),
+        pytest.param({"ready.*vault-1": "1+0x23 0 _ _ 1"}, [], id="not ready in one scrape of 30 s"),
         pytest.param({"(unsealed|ready).*vault-1": FALLS}, ["VaultSealed vault-1"], id="sealed"),
         pytest.param({"up.*vault-1": ENDS}, ["VaultDown vault-1"], id="no longer scraped"),
         pytest.param({"prometheus-1": ENDS}, ["PrometheusDown prometheus-1"], id="deleted Prometheus"),

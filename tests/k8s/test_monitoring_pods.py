@@ -9,6 +9,8 @@ The servers are real. Both charts are simulated, and so is the CronJob, which ta
 from __future__ import annotations
 
 import json
+import re
+import subprocess
 import time
 
 import pytest
@@ -86,12 +88,13 @@ def list_objects(kubernetes, stack):
     return kubernetes.kubectl("-n", stack.namespace, "get", *selection, "--output=name").split()
 
 
-def follow_the_steps(kubernetes, stack, vault, receiver, directory):
+def follow_the_steps(kubernetes, stack, vault, receiver, directory, steps):
     values = yaml.safe_load((directory / f"{vault.namespace}.vault.values.yml").read_text())
     data = {"server.hcl": values["server"]["ha"]["raft"]["config"]}
     kubernetes.request("PATCH", f"/api/v1/namespaces/{vault.namespace}/configmaps/vault-config", {"data": data})
-    secrets = f"/api/v1/namespaces/{stack.namespace}/secrets"
-    kubernetes.create(secrets, "custodes-heartbeat", stringData={"url": f"{receiver.http}/heartbeat\n"})
+    (directory / "FILE").write_text(f"{receiver.http}/heartbeat\r\n")
+    [command] = re.findall("`(.*)`", steps)
+    subprocess.run(["sh", "-c", command], cwd=directory, env=kubernetes.environment, check=True)
     kubernetes.kubectl("apply", f"--filename={directory}/heartbeat.alertmanagerconfig.yml")
     stack.deploy(directory / "kube-prometheus-stack.values.yml", replicas=2)
     for pod in reversed(PODS):
@@ -107,10 +110,11 @@ def test_a_stack_is_quiet_and_then_pages_for_vault_and_its_backups(kubernetes, s
     assert "the context lab" in operator.run("assess_monitoring").output
     assert set(operator.read_verdicts().values()) == {"nobody"}
 
-    assert "NOT APPLIED" in operator.deploy().output
+    steps = operator.deploy().output
+    assert "NOT APPLIED" in steps
     assert not list_objects(kubernetes, stack)
     kubernetes.kubectl("apply", "--dry-run=server", f"--filename={tmp_path}/monitoring-health.prometheusrule.yml")
-    follow_the_steps(kubernetes, stack, vault, receiver, tmp_path)
+    follow_the_steps(kubernetes, stack, vault, receiver, tmp_path, steps)
     applied = operator.run("deploy_monitoring", monitoring_rules_kubernetes_apply=True)
     assert "LEFT TO DO" not in applied.output, applied.output
     assert operator.read_verdicts() == dict.fromkeys(ROWS, "paged"), applied.output

@@ -17,7 +17,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     parse_config,
     route_alert,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods import objects, scraping, telemetry
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods import (
+    objects,
+    scraping,
+    servers,
+    telemetry,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.choice import OWN_LABEL
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.record import (
     ANNOTATION,
@@ -178,6 +183,26 @@ def test_the_labels_satisfy_each_kind_of_selector():
 )
 def test_rules_that_would_be_ignored_or_blind_are_refused(monkeypatch, spec):
     monkeypatch.setattr(objects, "list_objects", lambda *_arguments: [])
-    servers = Mock(resource=make_prometheus(**{"ruleSelector": {}, **spec}), read_namespace_labels=lambda _name: {})
+    stack = Mock(resource=make_prometheus(**{"ruleSelector": {}, **spec}), read_namespace_labels=lambda _name: {})
     with pytest.raises(AlertingError, match=next(iter(spec))):
-        objects.Objects(servers, {"release": "kps"}).build("PrometheusRule", "rules")
+        objects.Objects(stack, {"release": "kps"}).build("PrometheusRule", "rules")
+
+
+def open_servers(monkeypatch, **fields):
+    found = {"prometheuses.monitoring.coreos.com": [make_prometheus() | fields]}
+    monkeypatch.setattr(servers, "list_objects", lambda _kubectl, kind, *_names: found.get(kind, []))
+    return servers.Servers({"namespace": "m"})
+
+
+def test_a_server_that_the_operator_cannot_update_is_named_without_the_message(monkeypatch):
+    condition = {"type": "Reconciled", "status": "False", "message": "invalid url: sesame"}
+    [step] = open_servers(monkeypatch, status={"conditions": [condition]}).list_rejections()
+    assert "Prometheus/stack" in step
+    assert "sesame" not in step
+
+
+@pytest.mark.parametrize("host", ["127.0.0.1", "::1", "localhost"])
+def test_an_address_in_the_cluster_is_not_tried_from_the_controller(monkeypatch, host):
+    monkeypatch.setattr(servers.socket, "create_connection", Mock())
+    with pytest.raises(AlertingError, match="not a pod"):
+        open_servers(monkeypatch).connect((host, 9090), 1)

@@ -104,6 +104,11 @@ def _iter_standing(stack: Stack, delivery: Delivery) -> Iterator[dict[str, Any]]
 
 def _iter_notes(stack: Stack) -> Iterator[str]:
     yield from stack.unread_monitors
+    names = {rule.name for monitor in stack.monitors for rule in monitor.rulebook.rules}
+    if stack.pods:
+        yield from stack.pods.list_rejections()
+    if stack.pods and "security:job_targets:count" not in names:
+        yield "Run deploy_monitoring before you change the rules of the stack. It adds faster alerts beside them."
     for monitor in stack.monitors:
         yield from monitor.unread_notifiers
         rules, targets = monitor.rulebook.rules, monitor.targets.values()

@@ -122,6 +122,7 @@ class Stack:
 
     def __init__(self, access: Access) -> None:
         self._access = access
+        self.pods = access.pods
         self._errors: dict[str, AlertingError] = {}
         self.monitors: list[Monitor] = []
         self.notifiers: list[Notifier] = []

@@ -83,6 +83,8 @@ class PodRules:
                     "VaultDown",
                     f'{_POD}{{namespace="{vault.namespace}", pod=~"{vault.name}-[0-9]+"}} '
                     f"unless on (namespace, pod) {select_state(vault)} == 1 "
+                    # A single scrape of kube-state-metrics would last for longer than the alert's `for`.
+                    f"unless on (namespace, pod) {select_state(vault)} offset 15s == 1 "
                     f"unless on (namespace, pod) min_over_time(security:vault_unsealed:bool[1m]) == 0 "
                     f"and on () {self._state}",
                 )

@@ -228,8 +228,12 @@ class Deployment:
         if stack.heartbeat:
             path = request.manifest.with_name("heartbeat.alertmanagerconfig.yml")
             request.write(path, [stack.heartbeat], 0o644)
+            # With a line break in the URL, the operator stops updating Alertmanager.
+            command = (
+                f"tr -d '[:space:]' < FILE | kubectl --namespace {stack.heartbeat['metadata']['namespace']} "
+                f"create secret generic {HEARTBEAT_NAME} --from-file=url=/dev/stdin"
+            )
             todo.append(
-                "Put the ping URL of a dead man's switch into a FILE, run 'kubectl --namespace "
-                f"{stack.heartbeat['metadata']['namespace']} create secret generic {HEARTBEAT_NAME} "
-                f"--from-file=url=FILE', and apply {path}. Now, nobody learns of the loss of the whole cluster."
+                f"Put the ping URL of a dead man's switch into a FILE, run `{command}`, and apply {path}. Now, nobody "
+                "learns of the loss of the whole cluster."
             )

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from ...base.errors import AlertingError
 from ...net.kubectl_objects import list_objects, send_objects
-from ...net.kubernetes_objects import Object, get_field
+from ...net.kubernetes_objects import Object, get_field, name_object
 from ..matchers import Labels
 from .scraping import CA_NAME
 from .selectors import choose_labels
@@ -33,7 +33,7 @@ class Objects:
         self._namespace_labels = servers.read_namespace_labels(self._kubectl.namespace)
         found = list_objects(self._kubectl, f"prometheusrules.{GROUP}/{RULES}", f"configmap/{CA_NAME}")
         found += list_objects(self._kubectl, f"podmonitors.{GROUP}", f"--selector={_OWNER}={RULES}")
-        self.installed = {_identify(one): one for one in found}
+        self.installed = {name_object(one): one for one in found}
         self.changes: list[str] = []
 
     def build(self, kind: str, name: str, **content: Object) -> Object:
@@ -64,17 +64,17 @@ class Objects:
 
     def select_changed(self, wanted: Sequence[Object]) -> list[Object]:
         """Return the objects that the cluster does not have in this form."""
-        return [one for one in wanted if not _is_current(self.installed.get(_identify(one), {}), one)]
+        return [one for one in wanted if not _is_current(self.installed.get(name_object(one), {}), one)]
 
     def list_obsolete(self, wanted: Sequence[Object]) -> list[str]:
         """Return the other installed objects, with the rules first."""
-        return sorted(self.installed.keys() - map(_identify, wanted), reverse=True)
+        return sorted(self.installed.keys() - map(name_object, wanted), reverse=True)
 
     def apply(self, objects: Sequence[Object]) -> None:
         """Apply the objects. Server-side apply would keep the rule groups that another tool has written."""
         for one in objects:
             send_objects(self._kubectl, [one], "apply")
-            self.changes.append(f"applied {_identify(one)}")
+            self.changes.append(f"applied {name_object(one)}")
 
     def delete(self, names: Sequence[str]) -> None:
         """Delete installed objects."""
@@ -83,10 +83,6 @@ class Objects:
             resource = name.replace("/", f".{GROUP}/") if kind in _SELECTORS else name
             self._kubectl.run("delete", resource, "--ignore-not-found", "--wait=false")
             self.changes.append(f"deleted {name}")
-
-
-def _identify(resource: Object) -> str:
-    return f"{resource['kind']}/{resource['metadata']['name']}"
 
 
 def _is_current(installed: Object, wanted: Object) -> bool:

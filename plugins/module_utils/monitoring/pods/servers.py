@@ -16,7 +16,7 @@ from ...base.errors import AlertingError, ConfigError, KubectlError
 from ...base.text_files import trim_pasted
 from ...net.kubectl import Kubectl, PortForward
 from ...net.kubectl_objects import list_objects
-from ...net.kubernetes_objects import Object, get_condition, get_field
+from ...net.kubernetes_objects import Object, get_condition, get_field, name_object
 from ...net.tunnel import Tunnel
 
 GROUP = "monitoring.coreos.com"
@@ -92,6 +92,17 @@ class Servers:
     def read_namespace_labels(self, namespace: str) -> dict[str, str]:
         """Return the labels by which a resource can select a namespace."""
         return get_field(self.kubectl.get("namespace", namespace, schema=dict), "metadata", "labels") or {}
+
+    def list_rejections(self) -> list[str]:
+        """Return a step for each server that keeps its old configuration, because the operator cannot apply the new."""
+        owners = {name_object(pod.owner): pod.owner for pod in self.prometheus + self.alertmanagers}
+        conditions = {name: get_condition(owner, "Reconciled") for name, owner in owners.items()}
+        # The condition's message can quote a secret.
+        return [
+            f"Repair {name}: the operator applies no change to it. 'kubectl describe' shows the reason."
+            for name, condition in conditions.items()
+            if condition.get("status") == "False"
+        ]
 
     def list_ready_urls(self) -> list[str]:
         """Return the addresses of Prometheus. Raises AlertingError if no pod is ready."""

@@ -48,7 +48,8 @@ class StackValues:
         self.values: Object = {}
         self.purposes: list[str] = []
         self.heartbeat: Object = {}
-        self.todo = [f"Repair an Alertmanager that cannot be read: {one}" for one in self._monitor.unread_notifiers]
+        self.todo = servers.list_rejections()
+        self.todo += [f"Repair an Alertmanager that cannot be read: {one}" for one in self._monitor.unread_notifiers]
         self._add_replicas()
         self._shorten_intervals()
         if not self._monitor.notifiers:
