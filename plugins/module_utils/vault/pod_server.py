@@ -104,6 +104,9 @@ class PodServer:
         expected = self.read_checksum(path)
         with new_file(dest, sync=False) as file:
             self.statefulset.execute(self.pod, 'cat "$1"', path, output=file, timeout=COPY_TIMEOUT)
+            # On a busy node, kubectl may drop the end of a long stream and still succeed.
+            start = str(os.fstat(file.fileno()).st_size + 1)
+            self.statefulset.execute(self.pod, 'tail -c "+$2" "$1"', path, start, output=file, timeout=COPY_TIMEOUT)
         digest = hashlib.sha256()
         with dest.open("rb") as copy:
             while chunk := copy.read(2**20):

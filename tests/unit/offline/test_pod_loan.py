@@ -75,11 +75,17 @@ def test_a_host_gets_the_programs_and_the_seal_only_during_its_job(server, tmp_p
 
 
 def test_output_that_kubectl_cuts_short_is_refused(server, tmp_path, monkeypatch):
-    monkeypatch.setenv("CUT", "100")
+    monkeypatch.setenv("CUT", "70")
     with pytest.raises(KubectlError, match="SHA-256"):
         server.copy_program(server.program, tmp_path / "copy")
     with pytest.raises(KubectlError, match="incomplete"):
         server.read_files(["bao"])
+
+
+def test_a_copy_that_lacks_its_end_is_completed(server, tmp_path, monkeypatch):
+    monkeypatch.setenv("CUT", str(len(PROGRAM) - 10))
+    server.copy_program(server.program, tmp_path / "copy")
+    assert (tmp_path / "copy").read_text() == PROGRAM
 
 
 def test_an_error_does_not_quote_a_file(server, monkeypatch):
