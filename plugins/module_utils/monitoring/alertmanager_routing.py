@@ -24,7 +24,7 @@ except ImportError:
 else:
     HAS_YAML = True
 
-_INHERITED = {"receiver": "", "group_wait": "30s", "group_interval": "5m", "group_by": ()}
+_INHERITED = {"receiver": "", "group_wait": "30s", "group_interval": "5m", "repeat_interval": "4h", "group_by": ()}
 _SILENCE_OPERATORS = {(True, False): "=", (False, False): "!=", (True, True): "=~", (False, True): "!~"}
 
 
@@ -38,6 +38,7 @@ class Route(NamedTuple):
     integrations: list[str]
     group_wait: float
     group_interval: float
+    repeat_interval: float
     group: tuple[Any, ...]
     muted_during: list[str]
     active_during: list[str]
@@ -125,6 +126,7 @@ def _to_route(leaf: Mapping[str, Any], receiver: Mapping[str, Any], labels: Labe
         kinds,
         parse_duration(leaf["group_wait"]),
         parse_duration(leaf["group_interval"]),
+        parse_duration(leaf["repeat_interval"]),
         group=(leaf["place"], tuple((name, labels.get(name, "")) for name in grouping)),
         muted_during=leaf.get("mute_time_intervals", []),
         active_during=leaf.get("active_time_intervals", []),

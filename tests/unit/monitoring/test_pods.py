@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
     objects,
     scraping,
     servers,
+    stack_values,
     telemetry,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.choice import OWN_LABEL
@@ -206,3 +207,32 @@ def test_an_address_in_the_cluster_is_not_tried_from_the_controller(monkeypatch,
     monkeypatch.setattr(servers.socket, "create_connection", Mock())
     with pytest.raises(AlertingError, match="not a pod"):
         open_servers(monkeypatch).connect((host, 9090), 1)
+
+
+@pytest.mark.parametrize(
+    ("components", "jobs", "is_watched"),
+    [(["vault"], [OWN_JOB], True), ([], [OWN_JOB], False), (["vault"], ["a"], False)],
+)
+def test_a_workload_that_the_variables_exclude_is_not_called_watched(components, jobs, is_watched):
+    watch = Watch([Found(make_vault(job=OWN_JOB))], Record("stack"), [])
+    [line] = watch.iter_lines({"components": components, "jobs": {"vault": jobs}})
+    assert ("NOT WATCHED" not in line) == is_watched
+
+
+def plan_values(monkeypatch, routing):
+    monkeypatch.setattr(stack_values, "Delivery", Mock())
+    pods = [Mock(owner=make_prometheus())] * 3
+    monitor = Mock(config={}, targets={}, unread_notifiers=[], notifiers=[Mock(config=parse_config(routing))])
+    monitor.api.find_instances.return_value = set()
+    found = Mock(prometheus=pods, alertmanagers=pods, list_rejections=list, kubectl=Mock(namespace="m"))
+    return stack_values.StackValues(found, Mock(monitors=[monitor]), [], [])
+
+
+def test_later_values_do_not_undo_the_earlier_ones(monkeypatch):
+    assert plan_values(monkeypatch, ROUTING).values["prometheus"] == {"prometheusSpec": {"replicas": 3}}
+
+
+@pytest.mark.parametrize(("timing", "steps"), [("", 1), ("repeat_interval: 1m, group_interval: 30s,", 0)])
+def test_a_heartbeat_that_inherits_hours_is_left_to_do(monkeypatch, timing, steps):
+    routing = ROUTING.replace('{receiver: "null",', f"{{receiver: shop/team/hook, {timing}", 1)
+    assert len(plan_values(monkeypatch, routing).todo) == steps

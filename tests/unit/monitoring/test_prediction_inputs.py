@@ -90,5 +90,5 @@ def test_relabeling(step, expected):
 def test_a_muted_route_waits(interval, hours):
     saturday_noon = datetime.fromisoformat("2027-02-27T12:00:00+00:00").timestamp()
     config = {"mute_time_intervals": [{"name": "quiet", "time_intervals": [interval]}]}
-    seconds = find_wait(config, Route("pager", ["webhook"], 30, 300, (), ["quiet"], []), saturday_noon)
+    seconds = find_wait(config, Route("pager", ["webhook"], 30, 300, 3600, (), ["quiet"], []), saturday_noon)
     assert seconds == (hours and hours * 3600)

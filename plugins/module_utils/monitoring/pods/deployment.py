@@ -108,8 +108,7 @@ class Deployment:
             self._wait_for_rules(rules)
             objects.delete(obsolete)
         is_untried = outcome.is_pending and new_scrapes
-        outcome.lines += self._watch.iter_lines()
-        outcome.todo += self._watch.iter_todo(self._monitor, scraped if scrapes and not is_untried else [])
+        outcome.todo += self._watch.iter_todo(self._monitor, [] if is_untried else scraped)
         self._write_vault_values()
         self._write_stack_values(rules)
         return outcome
@@ -154,6 +153,7 @@ class Deployment:
         rules = self._objects.build("PrometheusRule", RULES, spec={"groups": groups})
         rules["metadata"]["annotations"] = {ANNOTATION: record.format()}
         self._outcome.lines = [f"components: {', '.join(['prometheus', *plan['components']])}"]
+        self._outcome.lines += self._watch.iter_lines(plan)
         return rules
 
     def _wait_for_scrapes(self, workloads: Sequence[Workload]) -> None:
@@ -220,7 +220,7 @@ class Deployment:
         namespaces = {one.namespace for one in self._watch.workloads}
         stack = StackValues(self._servers, self._stack, list_alerts(rules), namespaces)
         todo += stack.todo
-        if stack.values:
+        if stack.purposes:
             path = request.manifest.with_name("kube-prometheus-stack.values.yml")
             request.write(path, [stack.values], 0o644)
             purposes = ", ".join(stack.purposes)

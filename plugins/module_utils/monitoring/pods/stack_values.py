@@ -13,6 +13,7 @@ from ...base.errors import AlertingError
 from ...net.kubernetes_objects import Object, get_field
 from ..alertmanager import HEARTBEAT
 from ..alertmanager_own import HEARTBEAT_ALERTS
+from ..alertmanager_routing import route_alert
 from ..assessment.delivery import Delivery
 from ..assessment.relabeling import relabel
 from ..assessment.stack import Stack
@@ -20,10 +21,12 @@ from ..budget import GROUP_WAIT, SCRAPE_INTERVAL
 from ..matchers import Labels
 from .routes import Routes, is_from_resource
 from .selectors import choose_labels
-from .servers import GROUP, Servers
+from .servers import GROUP, Pod, Servers
 
 HEARTBEAT_NAME = "custodes-heartbeat"
 _ANY_NAMESPACE = "OnNamespaceExceptForAlertmanagerNamespace"
+_STRATEGY = "alertmanager.alertmanagerSpec.alertmanagerConfigMatcherStrategy.type"
+_MAX_HEARTBEAT_SECONDS = 300
 _INTERVALS = (
     ("prometheus_build_info", "prometheus.serviceMonitor", SCRAPE_INTERVAL),
     ("alertmanager_build_info", "alertmanager.serviceMonitor", SCRAPE_INTERVAL),
@@ -38,7 +41,8 @@ class StackValues:
     """The changes for a stack with these alerting rules, for pods in these namespaces. Raises AlertingError.
 
     Attributes:
-        values, purposes: the Helm values, and what they add.
+        values, purposes: the Helm values, and what they change. They repeat the settings that are right already,
+            because they may replace the values of an earlier run.
         heartbeat: the AlertmanagerConfig for a dead man's switch, if the stack needs one.
         todo: the steps that no values can take.
     """
@@ -57,37 +61,44 @@ class StackValues:
             return
         self._config = self._monitor.notifiers[0].config
         self._speed_up_routes(Routes(self._config, self._iter_labels(alerts, namespaces)))
-        if not Delivery(stack, time.time()).list_heartbeat_receivers():
+        if _ANY_NAMESPACE in map(_get_strategy, servers.alertmanagers):
+            self._set(_STRATEGY, _ANY_NAMESPACE, "the heartbeat", is_new=False)
+        if Delivery(stack, time.time()).list_heartbeat_receivers():
+            self._check_heartbeat()
+        else:
             try:
                 self._add_heartbeat()
             except AlertingError as error:
                 self.todo.append(f"Route the alert Watchdog to a dead man's switch outside of the cluster. {error}")
 
-    def _set(self, path: str, value: Any, purpose: str) -> None:
+    def _set(self, path: str, value: Any, purpose: str, *, is_new: bool) -> None:
         *parents, name = path.split(".")
         section = self.values
         for parent in parents:
             section = section.setdefault(parent, {})
         section[name] = value
-        if purpose not in self.purposes:
+        if is_new and purpose not in self.purposes:
             self.purposes.append(purpose)
 
     def _add_replicas(self) -> None:
-        if len(self._servers.prometheus) == 1:
-            self._set("prometheus.prometheusSpec.replicas", 2, "a second Prometheus")
-        if len(self._servers.alertmanagers) == 1:
-            self._set("alertmanager.alertmanagerSpec.replicas", 2, "a second Alertmanager")
+        for kind, pods in (("prometheus", self._servers.prometheus), ("alertmanager", self._servers.alertmanagers)):
+            count = sum(pod.owner == pods[0].owner for pod in pods)
+            if count:
+                self._set(
+                    f"{kind}.{kind}Spec.replicas", max(2, count), f"a second {kind.title()}", is_new=len(pods) == 1
+                )
 
     def _shorten_intervals(self) -> None:
         for metric, path, limit in _INTERVALS:
             keys = self._monitor.api.find_instances(metric) & self._monitor.targets.keys()
             targets = [self._monitor.targets[key] for key in keys]
             own = [one for one in targets if one.labels.get("namespace") == self._servers.kubectl.namespace]
-            if any(one.interval > limit for one in own):
-                self._set(f"{path}.interval", f"{limit}s", "shorter scrape intervals")
-                # The operator rejects a monitor whose own timeout is longer than its interval.
-                if any(one.timeout > limit for one in own):
-                    self._set(f"{path}.scrapeTimeout", f"{limit}s", "shorter scrape intervals")
+            interval = max((one.interval for one in own), default=0)
+            if interval >= limit:
+                self._set(f"{path}.interval", f"{limit}s", "shorter scrape intervals", is_new=interval > limit)
+            # The operator rejects a monitor whose own timeout is longer than its interval.
+            if any(one.timeout > limit for one in own):
+                self._set(f"{path}.scrapeTimeout", f"{limit}s", "shorter scrape intervals", is_new=True)
 
     def _iter_labels(self, alerts: Sequence[Object], namespaces: Collection[str]) -> Iterator[Labels]:
         for rule in (one for one in alerts if one["alert"] not in HEARTBEAT_ALERTS):
@@ -109,10 +120,10 @@ class StackValues:
                 f"Let the routes to {', '.join(sorted(manual))} group by ['...'] and wait {GROUP_WAIT}s. They are in "
                 f"{obstacle or 'an AlertmanagerConfig'}, so Helm values cannot change them."
             )
-        if routes.slow - manual:
-            self._set("alertmanager.config.route.routes", routes.build_list(), "faster routes")
-        if routes.list_missing_tests() and not obstacle:
-            self._set("alertmanager.config.route.routes", routes.build_list(), "routes for test_alert_delivery")
+        if not obstacle:
+            path, wanted = "alertmanager.config.route.routes", routes.build_list()
+            self._set(path, wanted, "faster routes", is_new=bool(routes.slow - manual))
+            self._set(path, wanted, "routes for test_alert_delivery", is_new=bool(routes.list_missing_tests()))
 
     def _explain_foreign_config(self) -> str:
         """Return where the root route is, or "" if the chart's values may have it."""
@@ -124,6 +135,14 @@ class StackValues:
         secret = owner["spec"].get("configSecret")
         return f"the Secret {secret}" if secret and secret != f"alertmanager-{owner['metadata']['name']}" else ""
 
+    def _check_heartbeat(self) -> None:
+        """The values do not speed it up, because its receiver may be a chat."""
+        labels = relabel(self._monitor.config, {"alertname": "Watchdog", "severity": "none"}) or {}
+        routes = [route for route in route_alert(self._config, labels) if route.integrations]
+        if routes and all(route.repeat_interval > _MAX_HEARTBEAT_SECONDS for route in routes):
+            timing = ", ".join(f"{name}: {value}" for name, value in HEARTBEAT.items())
+            self.todo.append(f"Send Watchdog to {routes[0].receiver} every minute. Give its route {timing}.")
+
     def _add_heartbeat(self) -> None:
         """Values cannot add a receiver, because they would replace the list that has the user's secrets."""
         if not self._servers.alertmanagers:
@@ -131,12 +150,11 @@ class StackValues:
         pod = self._servers.alertmanagers[0]
         labels = choose_labels(pod.owner, "alertmanagerConfig", self._servers.read_namespace_labels(pod.namespace), {})
         # By default, an AlertmanagerConfig gets only the alerts of its namespace, and Watchdog has none.
-        if get_field(pod.owner, "spec", "alertmanagerConfigMatcherStrategy", "type") not in ("None", _ANY_NAMESPACE):
+        if _get_strategy(pod) not in ("None", _ANY_NAMESPACE):
             for name in (one["name"] for one in self._config["receivers"]):
                 if name.startswith(f"{pod.namespace}/") and f"/{HEARTBEAT_NAME}/" not in name:
                     raise AlertingError(f"The values for that would also change which alerts {name} gets.")
-            path = "alertmanager.alertmanagerSpec.alertmanagerConfigMatcherStrategy.type"
-            self._set(path, _ANY_NAMESPACE, "the heartbeat")
+            self._set(_STRATEGY, _ANY_NAMESPACE, "the heartbeat", is_new=True)
         route = {
             "receiver": "heartbeat",
             "matchers": [{"name": "alertname", "matchType": "=", "value": "Watchdog"}],
@@ -151,3 +169,7 @@ class StackValues:
             "metadata": {"name": HEARTBEAT_NAME, "namespace": pod.namespace, "labels": labels},
             "spec": {"route": route, "receivers": [{"name": "heartbeat", "webhookConfigs": [webhook]}]},
         }
+
+
+def _get_strategy(alertmanager: Pod) -> str:
+    return get_field(alertmanager.owner, "spec", "alertmanagerConfigMatcherStrategy", "type") or ""

@@ -5,9 +5,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from typing import Any
 
 from ...base.untrusted import DataError
 from ..assessment.stack import Monitor
@@ -61,13 +62,15 @@ class Watch:
         served = [one for one in self.workloads if one.job in jobs and not one.job.endswith(scraping.name_monitor(one))]
         return [one for one in self.workloads if one.port and one not in closed + served]
 
-    def iter_lines(self) -> Iterator[str]:
-        """Yield the sources of each workload."""
+    def iter_lines(self, plan: Mapping[str, Any]) -> Iterator[str]:
+        """Yield the sources of each workload that the rules of a plan use."""
         for one in self.workloads:
-            sources = [f"the job {one.job}"] if one.job else []
+            sources = [f"the job {one.job}"] if one.job in plan["jobs"].get(one.kind, ()) else []
             if one.has_state:
                 sources.append("kube-state-metrics")
             state = f"watched through {' and '.join(sources)}" if sources else "NOT WATCHED"
+            if sources and one.kind.replace("-", "_") not in plan["components"]:
+                state = "NOT WATCHED, because monitoring_rules_components omits it"
             pods = f" with {len(one.pods)} pods" if len(one.pods) > 1 else ""
             yield f"{_TITLES[one.kind]} {one}{pods}: {state}"
 
