@@ -37,14 +37,14 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest, write_file
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_consent
 
 Result = dict[str, Any]
 SPEC: dict[str, dict[str, Any]] = {
     "step": {"type": "str", "required": True, "choices": ["present", "absent", "prove"]},
     "namespace": {"type": "str", "required": True},
     "manifest": {"type": "str"},
-    "apply": {"type": "bool"},
+    "apply": {"type": "bool", "default": False},
     "nodes": {"type": "str", "default": ""},
     "wait": {"type": SECONDS, "default": 30.0},
 }
@@ -63,6 +63,7 @@ class ActionModule(Action):
         options = self.validate_argument_spec(argument_spec=SPEC)[1]
         if options["step"] == "prove":
             return self._prove(options)
+        options["apply"] = read_consent(options["apply"], "fluent_bit_manifest_apply", task_vars or {})
         secrets = evaluate(self._templar, "fluent_bit_secrets")
         try:
             if options["step"] == "absent":

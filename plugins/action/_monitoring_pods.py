@@ -39,6 +39,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_in
     split_list,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_consent
 
 SPEC: dict[str, dict[str, Any]] = {
     "step": {"type": "str", "required": True, "choices": ["present", "absent", "list_alertmanagers"]},
@@ -51,6 +52,7 @@ class ActionModule(Action):
 
     TRANSFERS_FILES = False
     _settings: dict[str, Any]
+    _variables: dict[str, Any]
     _servers: Servers
     _has_written = False
 
@@ -58,7 +60,7 @@ class ActionModule(Action):
         """Run the task."""
         super().run(tmp, task_vars)
         args = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1])
-        self._settings = args["settings"]
+        self._settings, self._variables = args["settings"], task_vars or {}
         changes: list[str] = []
         try:
             options = select_cluster(self._settings["kubernetes"])
@@ -82,8 +84,9 @@ class ActionModule(Action):
     def _confirm(self, change: str) -> bool:
         if self._task.check_mode:
             return False
-        if self._settings["apply"] or not self._settings["asks"]:
-            return bool(self._settings["apply"])
+        consent = read_consent(self._settings["apply"], "monitoring_rules_kubernetes_apply", self._variables)
+        if consent is not None:
+            return consent
         return ask_to_apply(partial(ask, is_secret=False), change, self._servers.kubectl.describe_place())
 
     def _remove(self, objects: Objects) -> bool:

@@ -41,8 +41,9 @@ options:
     description: File of the ConfigMap.
     type: str
   apply:
-    description: Whether to change the cluster. If not set, the action asks.
+    description: Whether to change the cluster without asking.
     type: bool
+    default: false
   nodes:
     description: Label selector of the nodes to verify.
     type: str

@@ -35,6 +35,12 @@ def read_task_variables(templar: Templar, task_vars: Mapping[str, Any], names: I
     return read_set(templar.template(own), own)
 
 
+def read_consent(value: bool, variable: str, task_vars: Mapping[str, Any]) -> bool | None:
+    """Return None for a variable that is false only by the role's default, which ``hostvars`` lacks."""
+    is_set = variable in task_vars["hostvars"][task_vars["inventory_hostname"]]
+    return value if value or is_set else None
+
+
 def _is_unset(name: str, value: object) -> bool:
     return value is None or (value == "" and name in _DEFAULT_IF_EMPTY)
 

@@ -39,8 +39,7 @@
     step: "{{ fluent_bit_state }}"
     namespace: "{{ fluent_bit_kubernetes | string }}"
     manifest: "{{ __fluent_bit_manifest }}"
-    # hostvars lacks the role's default, so only the operator's `false` skips the question.
-    apply: "{{ fluent_bit_manifest_apply | bool or hostvars[inventory_hostname].fluent_bit_manifest_apply | default(omit) }}"
+    apply: "{{ fluent_bit_manifest_apply | bool }}"
   register: __fluent_bit_applied
   delegate_to: localhost
   become: false

@@ -21,7 +21,6 @@
       runbook_url: "{{ __monitoring_rules_runbook_url }}"
       expected_targets: "{{ monitoring_rules_expected_targets }}"
       # hostvars lacks the role's defaults, which the discovery replaces.
-      asks: "{{ hostvars['localhost'].monitoring_rules_kubernetes_apply is undefined }}"
       components: "{{ hostvars['localhost'].monitoring_rules_components | default(['auto']) }}"
       name: "{{ hostvars['localhost'].monitoring_rules_name | default('') | string }}"
       object_labels: "{{ hostvars['localhost'].monitoring_rules_kubernetes_labels | default({}, true) }}"
