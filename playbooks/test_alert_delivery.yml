@@ -56,6 +56,8 @@
       custodes.security_dr.alertmanager_delivery_test:
         url: "{{ __alert_delivery_urls[item] }}"
       loop: "{{ range(__alert_delivery_urls | length) | list }}"
+      loop_control:
+        label: "{{ __alert_delivery_pods.urls[item] | default(inventory_hostname) }}"
       check_mode: true
       changed_when: false
       register: __alert_delivery_plan
@@ -84,8 +86,13 @@
             url: "{{ __alert_delivery_urls[item] }}"
             confirm: true
           loop: "{{ range(__alert_delivery_urls | length) | list }}"
+          loop_control:
+            label: "{{ __alert_delivery_pods.urls[item] | default(inventory_hostname) }}"
           register: __alert_delivery_result
 
         - name: Show the result for each receiver
           ansible.builtin.debug:
-            msg: "{{ __alert_delivery_result.results | map(attribute='summary') | flatten }}"
+            msg: "{{ __alert_delivery_result.results[item].summary }}"
+          loop: "{{ range(__alert_delivery_urls | length) | list }}"
+          loop_control:
+            label: "{{ __alert_delivery_pods.urls[item] | default(inventory_hostname) }}"

@@ -34,7 +34,7 @@ jobs:
         with:
           python-version: "3.12"
       - uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff  # v5.6.0
-        if: contains(fromJSON('["test-all", "compat", "pki"]'), matrix.command)
+        if: contains(fromJSON('["test-all", "compat", "kubernetes", "pki"]'), matrix.command)
         with:
           go-version: stable
           cache-dependency-path: tests/lab/servers/*/go.sum

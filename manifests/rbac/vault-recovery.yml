@@ -10,6 +10,7 @@ metadata:
   name: custodes-vault-recovery
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get]}
+  - {apiGroups: [batch], resources: [cronjobs], verbs: [get]}
   - {apiGroups: [""], resources: [pods], verbs: [get, delete]}
   # kubectl uses `get` for WebSockets, and `create` for SPDY.
   - {apiGroups: [""], resources: [pods/portforward, pods/exec], verbs: [get, create]}

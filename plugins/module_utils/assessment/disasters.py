@@ -43,7 +43,7 @@ def lose_node(estate: Estate) -> Verdict:
     if healthy - 1 > total // 2:
         return Verdict(SURVIVES, NONE, why)
     if voters.unhealthy:
-        why += f" Start or replace {', '.join(voters.unhealthy)}."
+        why += f" Start, unseal or replace {', '.join(voters.unhealthy)}."
         return Verdict(FAILS, NONE, why, estate.fixes.cli("operator raft autopilot state"))
     join = estate.fixes.cli(f"operator raft join -address=https://NEW_NODE:8200 {estate.fixes.address}")
     why = "The cluster has only one voter." if total == 1 else why

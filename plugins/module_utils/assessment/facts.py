@@ -125,6 +125,7 @@ class Pods:
     Attributes:
         access: ``context`` and ``kubeconfig``, if kubectl would choose another context.
         refusal, quorum_refusal: why a restore and a quorum recovery would not start, or "".
+        is_suspended: whether the snapshot CronJob in the same namespace is suspended.
     """
 
     namespace: str
@@ -135,6 +136,7 @@ class Pods:
     container: str = ""
     urls: Sequence[str] = ()
     access: Mapping[str, str] = field(default_factory=dict)
+    is_suspended: bool | Unknown = False
 
 
 @dataclass(frozen=True)

@@ -5,14 +5,16 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
 from ..base.errors import KubectlError, VaultConfigError
 from ..net.kubectl import Kubectl
+from ..net.kubernetes_objects import get_field
 from ..vault.pod_server import read_pod_server
-from ..vault.statefulset import open_statefulset, pin_context
+from ..vault.statefulset import SNAPSHOT_CRONJOB, open_statefulset, pin_context
 from .estate import FAILS, UNKNOWN, Estate, Finding, Verdict
 from .facts import Pods, Unknown
 
@@ -33,11 +35,19 @@ def observe_pods(options: Mapping[str, Any]) -> Pods:
         container=statefulset.container,
         urls=list(statefulset.urls.values()),
         access={} if is_current else access,
+        is_suspended=_is_suspended(statefulset.kubectl),
     )
     try:
         return replace(pods, has_retry_join=read_pod_server(statefulset).has_retry_join)
     except (KubectlError, VaultConfigError) as error:
         return replace(pods, has_retry_join=Unknown(str(error)))
+
+
+def _is_suspended(kubectl: Kubectl) -> bool | Unknown:
+    try:
+        return bool(get_field(kubectl.get("cronjob", SNAPSHOT_CRONJOB, schema=dict), "spec", "suspend"))
+    except KubectlError as error:
+        return Unknown(str(error))
 
 
 def require_pods(estate: Estate, verdict: Verdict) -> Verdict:
@@ -56,6 +66,12 @@ def check_pods(estate: Estate) -> Iterator[Finding]:
     pods = estate.cluster.pods
     if not pods or estate.has_other_storage:
         return
+    if isinstance(pods.is_suspended, Unknown):
+        yield Finding("timer_disabled", f"The CronJob may be suspended. {pods.is_suspended.reason}", checked=False)
+    elif pods.is_suspended:
+        patch = ("patch", "cronjob", SNAPSHOT_CRONJOB, '--patch={"spec":{"suspend":false}}')
+        fix = shlex.join(Kubectl(pods.namespace, **pods.access).build(*patch))
+        yield Finding("timer_disabled", "The snapshot CronJob is suspended. No scheduled backup runs.", fix)
     if pods.quorum_refusal:
         yield Finding("pods_refused", pods.quorum_refusal)
     if isinstance(pods.has_retry_join, Unknown):

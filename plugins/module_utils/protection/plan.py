@@ -239,9 +239,8 @@ class Plan:
         if self.missing_for_escrow:
             yield f"No current escrow snapshot protects you from the loss of the seal key: {self.missing_for_escrow}."
         if not self.is_watched:
-            rule = "an alert for the CronJob" if self.run.is_in_pods else "this collection's alert rules"
             yield (
-                f"Nobody is notified if the backups stop, unless your Prometheus has {rule}. "
+                "Nobody is notified if the backups stop, unless your Prometheus has the rules of deploy_monitoring. "
                 "Run this playbook again, and enter a heartbeat URL."
             )
         if self.answers.stores[0].has_credentials and not self.answers.kit_key:

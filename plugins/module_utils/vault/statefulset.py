@@ -36,6 +36,7 @@ _STATEFULSET = {
 _POD = {"metadata": _METADATA, "status": {"phase": str, "conditions": [{"type": str, "status": str}]}}
 _CLAIM = {"metadata": _METADATA, "spec": {"volumeName": str}}
 NOT_CREATED = "not created yet"
+SNAPSHOT_CRONJOB = "vault-snapshot"
 SERVER_CONTAINERS = ("vault", "openbao")
 
 

@@ -596,6 +596,12 @@ def test_the_recovery_decides_whether_pods_survive(refusal, verdict):
     assert rows["secret_deleted"] == "survives"
 
 
+@pytest.mark.parametrize("is_suspended", [False, True])
+def test_a_suspended_cronjob_is_a_finding(is_suspended):
+    findings = assess([STORE], pods=Pods("ns", "bao", is_suspended=is_suspended))["findings"]
+    assert ("timer_disabled" in [finding["id"] for finding in findings]) == is_suspended
+
+
 def test_findings_and_fixes_fit_pods():
     pods = Pods("ns", "bao", quorum_refusal="OrderedReady", has_retry_join=False, urls=["http://bao-0", "http://bao-1"])
     result = assess(store(snapshot=NOTHING), pods=pods, lacks_audit_device=True)

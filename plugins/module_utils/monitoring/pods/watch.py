@@ -104,5 +104,5 @@ def _explain_failed_scrapes(monitor: Monitor, workload: Workload) -> str:
     if "x509" in problem:
         return f"{start} {problem}. Set VAULT_CACERT, and VAULT_TLS_SERVER_NAME to a name in the certificate."
     if workload.kind == VAULT:
-        return f"{start} {problem}. Check the NetworkPolicies, and that the pod was restarted with its telemetry."
+        return f"{start} {problem}. Check that the pod was restarted with its telemetry, and the NetworkPolicies."
     return f"{start} {problem}. Check the NetworkPolicies, and that Fluent Bit has http_server on."

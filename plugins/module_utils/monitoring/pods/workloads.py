@@ -13,7 +13,7 @@ from ...base.untrusted import DataError, load_json
 from ...net.kubectl import Kubectl
 from ...net.kubectl_objects import list_objects
 from ...net.kubernetes_objects import Object, get_field
-from ...vault.statefulset import SERVER_CONTAINERS, list_pod_names, read_api
+from ...vault.statefulset import SERVER_CONTAINERS, SNAPSHOT_CRONJOB, list_pod_names, read_api
 from ..prometheus import Target
 
 VAULT, SHIPPER, BACKUP = "vault", "fluent-bit", "vault_snapshot"
@@ -116,7 +116,7 @@ def _iter_shippers(kubectl: Kubectl) -> Iterator[Found]:
 
 
 def _iter_backups(kubectl: Kubectl) -> Iterator[Found]:
-    selector = "--field-selector=metadata.name=vault-snapshot"
+    selector = f"--field-selector=metadata.name={SNAPSHOT_CRONJOB}"
     for resource in list_objects(kubectl, "cronjobs", "--all-namespaces", selector):
         namespace = resource["metadata"]["namespace"]
         pod = resource["spec"]["jobTemplate"]["spec"]["template"]["spec"]

@@ -18,12 +18,13 @@ from ...base.errors import CustodesError
 from ...base.untrusted import load_json
 from ...net.kubernetes_objects import get_field
 from ...stores.spec import read_stores
+from ...vault.statefulset import SNAPSHOT_CRONJOB
 from ..declaration import Basis, Options
 from ..settings import PodSettings, get_ca_directory
 
 Object = Mapping[str, Any]
 
-NAME = "vault-snapshot"
+NAME = SNAPSHOT_CRONJOB
 """Name of the CronJob, and the default name of its Secret and its service account."""
 PYTHON = "3.13"
 IMAGE = f"docker.io/library/python:{PYTHON}-slim"
