@@ -108,6 +108,12 @@ def test_without_telemetry_the_readiness_decides(tmp_path, readiness, expected):
     assert play(tmp_path, {'job="vault"': "_", "ready.*vault-1": readiness}, job="") == expected
 
 
+def test_the_loss_of_kube_state_metrics_resolves_no_page(tmp_path):
+    changes = {'job="vault"': "_", "kube_": ENDS, "ready.*vault-1": "0+0x20 stale", "successful": "0+10x20 stale"}
+    expected = ["MonitoringTargetDown", "VaultDown vault-1", "VaultSnapshotStale suspended"]
+    assert play(tmp_path, changes, job="") == expected
+
+
 def test_a_new_prometheus_does_not_miss_the_targets_that_it_has_not_scraped_yet(tmp_path):
     assert play(tmp_path, {'job="(vault|prometheus)"|kube_': "_"}, seconds=50) == []
 

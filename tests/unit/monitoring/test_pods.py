@@ -101,6 +101,18 @@ def test_a_vault_without_telemetry_is_not_scraped():
     assert not watch.list_to_scrape(make_monitor("other", []))
 
 
+def test_a_lost_kube_state_metrics_is_left_to_do():
+    watch, monitor = Watch([Found(make_vault(has_state=True))], Record("stack"), []), make_monitor(OWN_JOB, [])
+    monitor.api.query.return_value = []
+    assert "kube-state-metrics" in " ".join(watch.iter_todo(monitor, []))
+
+
+@pytest.mark.parametrize(("namespace", "lone"), [("v", "pager"), ("shop", "")])
+def test_a_receiver_that_would_have_to_report_its_own_failure_is_named(namespace, lone):
+    labels = {"alertname": "AlertmanagerDeliveryFailing", "severity": "critical", "namespace": namespace}
+    assert Routes(parse_config(ROUTING), [labels]).lone == lone
+
+
 def test_a_failed_scrape_is_left_to_do_with_its_error():
     watch = Watch([Found(make_vault(), 3)], Record("stack"), [])
     assert "x509: unknown" in " ".join(watch.iter_todo(make_monitor(OWN_JOB, ["x509: unknown"]), watch.workloads))

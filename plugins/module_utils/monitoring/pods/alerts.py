@@ -89,6 +89,9 @@ class PodRules:
                     f"and on () {self._state}",
                 )
         if vaults:
+            self._add_term(
+                "VaultDown", f'{_POD}{{job=""}} and on (namespace, pod) ({self._select_unseen("VaultDown")})'
+            )
             description = "The pod is missing, is not ready, or does not answer scrapes. It may be sealed."
             self._describe("VaultDown", "pod", description=description)
 
@@ -99,6 +102,8 @@ class PodRules:
         for backup in backups:
             for reason, term in self._list_backup_terms(backup):
                 self._add_term("VaultSnapshotStale", _label(f"max by (namespace, cronjob) ({term})", "reason", reason))
+        unseen = self._select_unseen("VaultSnapshotStale")
+        self._add_term("VaultSnapshotStale", f"group by (namespace, cronjob, reason) ({unseen})")
         self._describe(
             "VaultSnapshotStale",
             "cronjob",
@@ -124,6 +129,10 @@ class PodRules:
             ("suspended", f"kube_cronjob_spec_suspend{selector} == 1"),
             ("deleted", f"absent({created}) and on () {self._state}"),
         )
+
+    def _select_unseen(self, alert: str) -> str:
+        """Select the firing alerts while kube-state-metrics is down, because that must not resolve them."""
+        return f'ALERTS{{alertname="{alert}", alertstate="firing", namespace!=""}} unless on () {self._state}'
 
     def _get_alert(self, name: str) -> Object:
         return next(rule for rule in self._rules if rule.get("alert") == name)

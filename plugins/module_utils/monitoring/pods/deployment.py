@@ -220,6 +220,8 @@ class Deployment:
         namespaces = {one.namespace for one in self._watch.workloads}
         stack = StackValues(self._servers, self._stack, list_alerts(rules), namespaces)
         todo += stack.todo
+        for warning in stack.warnings:
+            request.warn(warning)
         if stack.purposes:
             path = request.manifest.with_name("kube-prometheus-stack.values.yml")
             request.write(path, [stack.values], 0o644)

@@ -32,17 +32,22 @@ class Routes:
     Attributes:
         unrouted: the names of the critical alerts that can reach nobody.
         slow: the receivers whose routes hold an alert for too long.
+        lone: a receiver whose failure is reported only to itself, or "".
     """
 
     def __init__(self, config: Mapping[str, Any], alerts: Iterable[Labels]) -> None:
         self._config = config
         self.unrouted: set[str] = set()
         self.slow: set[str] = set()
+        self.lone = ""
         self._held: dict[tuple[int, ...], list[Labels]] = {}
         for labels in alerts:
             routes = [route for route in route_alert(config, labels) if route.integrations]
             if not routes and labels.get("severity") == "critical":
                 self.unrouted.add(labels["alertname"])
+            ways = sum(len(route.integrations) for route in routes)
+            if labels["alertname"] == "AlertmanagerDeliveryFailing" and ways == 1:
+                self.lone = routes[0].receiver
             for route in routes:
                 if _is_slow(route, labels):
                     self.slow.add(route.receiver)

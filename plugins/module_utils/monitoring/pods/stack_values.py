@@ -45,6 +45,7 @@ class StackValues:
             because they may replace the values of an earlier run.
         heartbeat: the AlertmanagerConfig for a dead man's switch, if the stack needs one.
         todo: the steps that no values can take.
+        warnings: risks that a team may accept.
     """
 
     def __init__(self, servers: Servers, stack: Stack, alerts: Sequence[Object], namespaces: Collection[str]) -> None:
@@ -52,6 +53,7 @@ class StackValues:
         self.values: Object = {}
         self.purposes: list[str] = []
         self.heartbeat: Object = {}
+        self.warnings: list[str] = []
         self.todo = servers.list_rejections()
         self.todo += [f"Repair an Alertmanager that cannot be read: {one}" for one in self._monitor.unread_notifiers]
         self._add_replicas()
@@ -108,6 +110,11 @@ class StackValues:
                     yield sent
 
     def _speed_up_routes(self, routes: Routes) -> None:
+        if routes.lone:
+            self.warnings.append(
+                f"If the receiver {routes.lone} fails, nobody else gets AlertmanagerDeliveryFailing. Route critical "
+                "alerts to a second receiver."
+            )
         if routes.unrouted:
             self.todo.append(
                 'Route severity="critical" to a receiver, whatever the namespace. Now, critical alerts such as '

@@ -80,8 +80,11 @@ class Watch:
             yield f"Restore {_TITLES[one.kind]} {one}, or add it to monitoring_kubernetes_ignore. It no longer runs."
         for found in self.found:
             one = found.workload
-            if one.kind != SHIPPER and not one.has_state:
-                yield f"Scrape kube-state-metrics with honorLabels. Prometheus has no series {select_state(one)}."
+            if one.kind != SHIPPER and not monitor.api.query(select_state(one)):
+                yield (
+                    "Check that kube-state-metrics runs, and is scraped with honorLabels. "
+                    f"Prometheus has no series {select_state(one)} now."
+                )
             if one.kind != BACKUP and not (one.port or one.job):
                 yield f"Scrape each pod of {one} every 10 s. Its container has no named port for a PodMonitor."
             if one in applied and not scraping.find_job(monitor, found):
