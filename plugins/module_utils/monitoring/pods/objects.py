@@ -58,8 +58,9 @@ class Objects:
         excluded = [(one["resource"], one["namespace"], one.get("name") or name) for one in exclusions]
         if spec.get("enforcedNamespaceLabel") and (plural, namespace, name) not in excluded:
             raise AlertingError(
-                f"With enforcedNamespaceLabel, the {kind} would see only its own namespace. Add the resource {plural} "
-                f"of the namespace {namespace} to excludedFromEnforcement."
+                f"With enforcedNamespaceLabel, the {kind} would see only its own namespace. Add the podmonitors and "
+                f"the prometheusrules of the namespace {namespace} to excludedFromEnforcement, and also the "
+                "ServiceMonitor of kube-state-metrics."
             )
 
     def select_changed(self, wanted: Sequence[Object]) -> list[Object]:

@@ -82,7 +82,7 @@ class Watch:
             one = found.workload
             if one.kind != SHIPPER and not monitor.api.query(select_state(one)):
                 yield (
-                    "Check that kube-state-metrics runs, and is scraped with honorLabels. "
+                    "Check that kube-state-metrics runs, and is scraped with honorLabels and no enforced namespace. "
                     f"Prometheus has no series {select_state(one)} now."
                 )
             if one.kind != BACKUP and not (one.port or one.job):
