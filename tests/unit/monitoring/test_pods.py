@@ -104,6 +104,8 @@ def test_a_vault_without_telemetry_is_not_scraped():
 def test_a_lost_kube_state_metrics_is_left_to_do():
     watch, monitor = Watch([Found(make_vault(has_state=True))], Record("stack"), []), make_monitor(OWN_JOB, [])
     monitor.api.query.return_value = []
+    watch.observe(monitor)
+    assert "NOT WATCHED" in next(watch.iter_lines({"components": ["vault"], "jobs": {}}))
     assert "kube-state-metrics" in " ".join(watch.iter_todo(monitor, []))
 
 

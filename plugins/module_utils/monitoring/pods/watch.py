@@ -34,15 +34,21 @@ class Watch:
         self.ignored = [one for one in everything if one.is_among(ignore)]
         self.found = [one for one in found if one.workload in self.workloads]
         self._lost = [one for one in known.values() if one in self.workloads]
+        self._unseen: list[Workload] = []
 
     def observe(self, monitor: Monitor) -> None:
         """Note the sources that work. One that has worked stays, because its failure must fire an alert."""
+        self._unseen = []
         for found in self.found:
             workload = found.workload
             if workload.kind != BACKUP:
                 workload.job = scraping.find_job(monitor, found) or workload.job
-            if workload.kind != SHIPPER and monitor.api.query(select_state(workload)):
+            if workload.kind == SHIPPER:
+                continue
+            if monitor.api.query(select_state(workload)):
                 workload.has_state = True
+            else:
+                self._unseen.append(workload)
 
     def list_new_configs(self) -> list[tuple[Workload, str]]:
         """Return each Vault that cannot be scraped without a new configuration, which may have secrets."""
@@ -66,7 +72,7 @@ class Watch:
         """Yield the sources of each workload that the rules of a plan use."""
         for one in self.workloads:
             sources = [f"the job {one.job}"] if one.job in plan["jobs"].get(one.kind, ()) else []
-            if one.has_state:
+            if one.has_state and one not in self._unseen:
                 sources.append("kube-state-metrics")
             state = f"watched through {' and '.join(sources)}" if sources else "NOT WATCHED"
             if sources and one.kind.replace("-", "_") not in plan["components"]:
@@ -80,7 +86,7 @@ class Watch:
             yield f"Restore {_TITLES[one.kind]} {one}, or add it to monitoring_kubernetes_ignore. It no longer runs."
         for found in self.found:
             one = found.workload
-            if one.kind != SHIPPER and not monitor.api.query(select_state(one)):
+            if one in self._unseen:
                 yield (
                     "Check that kube-state-metrics runs, and is scraped with honorLabels and no enforced namespace. "
                     f"Prometheus has no series {select_state(one)} now."
