@@ -95,12 +95,11 @@ class StackValues:
             keys = self._monitor.api.find_instances(metric) & self._monitor.targets.keys()
             targets = [self._monitor.targets[key] for key in keys]
             own = [one for one in targets if one.labels.get("namespace") == self._servers.kubectl.namespace]
-            interval = max((one.interval for one in own), default=0)
-            if interval >= limit:
-                self._set(f"{path}.interval", f"{limit}s", "shorter scrape intervals", is_new=interval > limit)
-            # The operator rejects a monitor whose own timeout is longer than its interval.
-            if any(one.timeout > limit for one in own):
-                self._set(f"{path}.scrapeTimeout", f"{limit}s", "shorter scrape intervals", is_new=True)
+            for target in own:
+                # The operator rejects a monitor whose own timeout is longer than its interval.
+                for name, seconds in (("interval", target.interval), ("scrapeTimeout", target.timeout)):
+                    if seconds >= limit:
+                        self._set(f"{path}.{name}", f"{limit}s", "shorter scrape intervals", is_new=seconds > limit)
 
     def _iter_labels(self, alerts: Sequence[Object], namespaces: Collection[str]) -> Iterator[Labels]:
         for rule in (one for one in alerts if one["alert"] not in HEARTBEAT_ALERTS):
