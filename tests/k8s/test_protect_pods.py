@@ -184,7 +184,7 @@ def recover_quorum_with_probe(operator):
     assert re.search(r"vault-0 has Raft data|volume \(data-vault-0", refusal), refusal
     assert "recover-vault.yml" not in refusal
     remedy = re.search(r"keep the volumes: `(.*?)`", refusal)[1]
-    subprocess.run(["sh", "-c", remedy], env=operator.log_in(pods.namespace), check=True)
+    subprocess.run(["sh", "-c", remedy], env=operator.log_in(pods.namespace), cwd=pods.kubernetes.directory, check=True)
     pods.wait_running()
     finished = operator.run_in_kit("recover-vault-quorum.yml", vault_quorum_lost=PODS[1:])
     assert "Backups: yes" in finished.output, finished.output

@@ -95,7 +95,7 @@ def _iter_vaults(kubectl: Kubectl) -> Iterator[Found]:
         if not spec.get("replicas"):
             continue
         pod = spec["template"]["spec"]
-        container = next(one for one in pod["containers"] if one["name"] in SERVER_CONTAINERS)
+        container = _get_server(pod)
         scheme, number = read_api(container)
         ports = {one["containerPort"]: one.get("name", "") for one in container.get("ports", ())}
         vault = Workload(VAULT, namespace, name, list_pod_names(name, spec), spec["selector"], scheme)
@@ -103,6 +103,10 @@ def _iter_vaults(kubectl: Kubectl) -> Iterator[Found]:
         files = _read_config(local, pod)
         config = files.popitem()[1] if len(files) == 1 else ""
         yield Found(vault, get_field(resource, "status", "readyReplicas") or 0, config, number)
+
+
+def _get_server(pod: Object) -> Object:
+    return next(one for one in pod["containers"] if one["name"] in SERVER_CONTAINERS)
 
 
 def _iter_shippers(kubectl: Kubectl) -> Iterator[Found]:
