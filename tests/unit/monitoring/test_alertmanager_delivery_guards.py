@@ -68,7 +68,7 @@ def run(site: Site, monkeypatch: pytest.MonkeyPatch) -> tuple[str, bool]:
     api = SimpleNamespace(find_alert=lambda *_marker: {"id": "a"} if site.in_api else None)
     monkeypatch.setattr(alertmanager_delivery_test, "DeliveryTest", site.connect)
     monkeypatch.setattr(alertmanager_delivery_test, "_connect", lambda *_options: api)
-    params = dict.fromkeys(("url_username", "url_password", "ca_cert", "receivers", "skip"), "")
+    params = dict.fromkeys(("url_username", "url_password", "ca_cert", "receivers", "skip", "kubernetes"), "")
     options = {"url": "http://a", "timeout": 1, "peer_timeout": 15, "wait": 0, "confirm": True}
     verify, failures = [] if site.in_api is None else [{"receiver": site.api_of}], []
     module: Any = SimpleNamespace(
