@@ -6,6 +6,7 @@
 # With --check, the playbook ends after the comparison. See docs/reference/single-secrets.md.
 #
 # vault_secrets_paths  Objects to compare and restore: a list, or one path. A final slash selects a directory, and * matches any text.
+# vault_secrets_to  New file on the controller that gets the values. The playbook then contacts no cluster.
 # vault_secrets_vault  Connection and login options for the live cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
 # vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The address, the program and the seal then come from a pod.
 # vault_ask_token  Set to true to prompt for the token, as a recovery kit does.
@@ -41,11 +42,12 @@
 
     - name: Find the active site, for the address in a recovery kit
       ansible.builtin.import_tasks: tasks/active_site.yml
-      when: vault_kit_url is defined
+      when: vault_kit_url is defined and vault_secrets_to is undefined
 
     - name: Choose the place of the sandbox
       ansible.builtin.import_tasks: tasks/choose_sandbox.yml
       when:
+        - vault_secrets_to is undefined
         - vault_secrets_host is undefined and hostvars['localhost'].vault_secrets_host is undefined
         - hostvars['localhost'].vault_secrets_node.isolation_ensured_by | default('') is falsy
 
@@ -83,6 +85,20 @@
     __vault_secrets_defaults: >-
       {{ __vault_secrets_options | custodes.security_dr.controller_connection if inventory_hostname == 'localhost' else __vault_secrets_options }}
   tasks:
+    - name: Rescue secrets without a cluster
+      when: vault_secrets_to is defined
+      block:
+        - name: Write the secrets of the snapshot to a file
+          custodes.security_dr._vault_rescue:
+          register: __vault_secrets_rescue
+
+        - name: Show the file and its paths
+          ansible.builtin.debug:
+            msg: "{{ __vault_secrets_rescue.summary }}"
+
+        - name: End without a comparison
+          ansible.builtin.meta: end_play
+
     - name: Fail if the paths or the store are not set
       ansible.builtin.fail:
         msg: "Cannot compare: set vault_secrets_paths, such as secret/app/db, and vault_store. Nothing was changed."

@@ -9,31 +9,33 @@ import os
 import shutil
 from collections.abc import Mapping
 from contextlib import ExitStack
-from dataclasses import asdict, fields, replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_values, mask_values
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import find_failure, prove
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
     Settings,
-    needs_age_key,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import find_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.restore_input import (
+    VARIABLES,
+    ask_key_shares,
+    ask_seal_secret,
+    read_node,
+    read_recovery,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
@@ -47,16 +49,11 @@ SPEC: dict[str, dict[str, Any]] = {
     "servers": {"type": "dict", "default": {}},
     "for_drill": {"type": "bool", "default": False},
 }
-_RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")
-"""The options of a recovery that decide which snapshot it restores, and how it verifies the result."""
 _VARIABLES = (
-    *(f"vault_recovery_{name}" for name in _RECOVERY),
-    *("vault_store", "vault_escrow_stores", "vault_secrets_node", "vault_key_shares", "vault_binary"),
+    *VARIABLES,
     *("vault_proof_token", "vault_proof_directory", "vault_protect_previous_auth"),
 )
 _COLORS = {"passed": "green", "aborted": "yellow", "failed": "red"}
-_SEAL_SECRETS = {"current_key_id": "current_key", "address": "token"}
-"""The secret that a kit lacks, by an option that only a static or a transit seal has."""
 
 
 class ActionModule(Action):
@@ -76,14 +73,16 @@ class ActionModule(Action):
             variables = read_set((task_vars or {})["hostvars"]["localhost"], _VARIABLES)
             if args["for_drill"]:
                 variables.pop("vault_binary", None)
-            recovery, node = _read_recovery(variables), _read_node(variables.get("vault_secrets_node", {}))
+            recovery, node = read_recovery(variables), _read_node(variables.get("vault_secrets_node", {}))
+            if not recovery.store:
+                raise ConfigError("Cannot prove a snapshot: run this in a recovery kit, or set vault_store.")
             lender = Lender.find(task_vars or {})
             if host:
                 _require_equipment((task_vars or {})["hostvars"][host])
             else:
                 node = lender.lend(stack, node) if lender else node
                 _require_program(node)
-                node = _ask_seal_secret(node)
+                node = ask_seal_secret(node)
             request = _build_request(variables, args["servers"], recovery, node)
             secrets = [
                 lender.loan.secrets if lender else [],
@@ -138,7 +137,7 @@ def _require_equipment(host_variables: Mapping[str, Any]) -> None:
 def _build_request(
     variables: Mapping[str, Any], servers: Mapping[str, Mapping[str, Any]], recovery: Settings, node: NodeOptions
 ) -> Request:
-    shares = find_key_shares(variables["vault_key_shares"]) if "vault_key_shares" in variables else _ask_key_shares()
+    shares = find_key_shares(variables["vault_key_shares"]) if "vault_key_shares" in variables else ask_key_shares()
     program, token = str(variables.get("vault_binary", "")), variables.get("vault_proof_token", "")
     if program and not shares and not token:
         token = ask("Without key shares, the comparison needs an administrator's token from before the snapshot", True)
@@ -166,37 +165,6 @@ def _require_program(node: NodeOptions) -> None:
     )
 
 
-def _read_recovery(variables: Mapping[str, Any]) -> Settings:
-    options = {name: variables.get(f"vault_recovery_{name}") for name in _RECOVERY}
-    options["previous_auth"] = variables.get("vault_protect_previous_auth")
-    options["store"] = options["store"] or read_stores(variables.get("vault_store", []), "vault_store", controller=True)
-    if not options["store"]:
-        raise ConfigError("Cannot prove a snapshot: run this in a recovery kit, or set vault_store.")
-    escrow_stores = read_stores(variables.get("vault_escrow_stores", []), "vault_escrow_stores", controller=True)
-    settings = replace(read_settings(options, {"groups": {}}), escrow_stores=escrow_stores)
-    if any(map(needs_age_key, settings.list_escrow_stores(settings.stores))):
-        return replace(settings, typed_age_identity=ask("Private age key of the store", True))
-    return settings
-
-
 def _read_node(options: Mapping[str, Any]) -> NodeOptions:
     """The proof logs in as a recovery does, so it ignores the node's own login."""
-    ignored = ("key_shares", "namespace", "restored_role_id", "restored_secret_id")
-    names = {one.name for one in fields(NodeOptions)}.difference(ignored)
-    node = NodeOptions(**{name: value for name, value in clean_secrets(options).items() if name in names and value})
-    return replace(node, restore_timeout=parse_duration(node.restore_timeout))
-
-
-def _ask_seal_secret(node: NodeOptions) -> NodeOptions:
-    missing = [secret for option, secret in _SEAL_SECRETS.items() if option in node.seal_options]
-    if missing and not node.seal_credentials and missing[0] not in node.seal_options:
-        answer = ask(f"{missing[0]} of the seal, which the kit lacks. Leave it empty to test only the escrow", True)
-        return replace(node, seal_credentials={missing[0]: answer.strip()} if answer else {})
-    return node
-
-
-def _ask_key_shares() -> list[str]:
-    shares: list[str] = []
-    while answer := ask(f"Key share {len(shares) + 1}. Leave it empty after the last share", True):
-        shares += find_key_shares(answer)
-    return shares
+    return replace(read_node(options), key_shares=(), namespace="", restored_role_id="", restored_secret_id="")

@@ -9,6 +9,7 @@ python -m benchmarks.restored [SECRETS [MIB]]
 from __future__ import annotations
 
 import json
+import os
 import sys
 import time
 from collections.abc import Iterator
@@ -20,9 +21,11 @@ from ssl import create_default_context
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import THREADS
 from benchmarks._measure import BenchmarkError, Row, Run, main, note, ratio, run
 from lab import Lab
+from lab.disasters import store_escrow
 from lab.pki import write_private
 from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.processes import free_port
@@ -66,6 +69,17 @@ def run_module(directory: Path, name: str, options: dict[str, Any]) -> Run:
     return run([sys.executable, "-m", f"{MODULES}.{name}", str(file)], name=name, timeout=3600)
 
 
+def rescue(directory: Path, variables: dict[str, Any]) -> Run:
+    """Run the playbook with vault_secrets_to."""
+    playbook = Playbook(variables, directory / str(time.time_ns()), None, "playbooks/recover_vault_secrets.yml")
+    before = os.times()
+    if (result := playbook.run()).rc:
+        raise BenchmarkError(result.output)
+    after = os.times()
+    cpu = after.children_user + after.children_system - before.children_user - before.children_system
+    return Run(after.elapsed - before.elapsed, cpu, 0, result.output)
+
+
 def measure_secrets(lab: Lab, count: int) -> Iterator[Row]:
     """Restore one secret of a small cluster. Then compare `count` secrets."""
     cluster, directory = make_origin(lab, "many", nodes=1, database=False).cluster, lab.directory / "many"
@@ -103,6 +117,8 @@ def measure_restore(lab: Lab, mib: int) -> Iterator[Row]:
     origin, directory = make_origin(lab, "large", nodes=1, database=False), lab.directory / "large"
     cluster, port = origin.cluster, free_port()
     node = {**node_options(lab, cluster, directory / "work"), **create_login(cluster, "custodes-restore-test")}
+    elsewhere = {"type": "filesystem", "path": str(directory / "elsewhere")}
+    store_escrow(lab, cluster, origin.keys, elsewhere, directory)
     fill(cluster, mib)
     take_snapshot(cluster, directory / "store")
     cluster.client().write("kv1/later", value="x")
@@ -132,6 +148,12 @@ def measure_restore(lab: Lab, mib: int) -> Iterator[Row]:
     environment |= {**lab.moto.environment, "VAULT_CLIENT_TIMEOUT": "600"}
     pairs = [(run(agent), run(["bash", "-ec", f"cd {directory}{SCRIPT}"], environment)) for _number in range(RUNS)]
     yield ratio(f"restore test of {mib} MiB vs a shell script", pairs, 1.3)
+    own = {"store": stores, "paths": origin.seed.canary, "to": "rescued.json", "directory": "records"}
+    own["node"] = {**node_options(lab, cluster, directory / "work"), "key_shares": origin.keys}
+    variables = {f"vault_secrets_{name}": value for name, value in own.items()}
+    for way, escrows in (("the KMS", []), ("the escrow", [locate_escrow(elsewhere)])):
+        pairs = [(rescue(directory, {**variables, "vault_escrow_stores": escrows}), run(agent)) for _ in range(RUNS)]
+        yield ratio(f"one secret into a file with {way} vs that restore test", pairs, 1.2)
     result = run_module(
         directory, "vault_snapshot_diff_info", {"stores": stores, "work_directory": str(directory / "w")}
     )

@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """OpenBao with a Shamir seal and its own PKI moves from one host to three, and then to one. It archives its log."""
 
+import json
 import shlex
 from types import SimpleNamespace
 
@@ -46,6 +47,15 @@ def test_protection_proves_the_archive(protected):
 def test_protection_leaks_no_secret(world, lost):
     assert checks.find_leaks(world, lost.output) == []
     assert handmade.PLUGIN_TEXT.encode() not in world.read_objects().values()
+
+
+def test_the_kits_page_gives_a_secret_without_a_node_or_a_program(world, lost, tmp_path):
+    page, file = (world.kit / "README.md").read_text(), tmp_path / "rescued.json"
+    [command] = [line.strip() for line in page.splitlines() if "vault_secrets_to" in line]
+    command = command.replace("secret/app/db", "apps/archived").replace(file.name, str(file))
+    shares = {f"Key share {number}": share for number, share in enumerate([*world.shares, ""], 1)}
+    check(type_command(command, world.kit, world.environment, {"Vault password": KIT_PASSWORD, **shares}))
+    assert json.loads(file.read_text()) == {"apps/archived": {"value": "archived"}}
 
 
 def test_check_mode_lists_the_installation_and_changes_nothing(world, lost):

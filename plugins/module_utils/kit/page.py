@@ -27,6 +27,13 @@ Add `--check` to see the plan first. If the playbook stops, follow its message a
 
 Cluster ID: {id}. Seal: {seal}. Snapshots: {stores}.
 
+## If you need a secret first
+
+    ansible-playbook recover-vault-secrets.yml -e vault_secrets_paths=secret/app/db -e vault_secrets_to=rescued.json
+
+This writes the value to that new file, and contacts no node. A final slash selects a directory. You need the key
+shares, the Python packages below, and Linux with bubblewrap{program}.{escrow}
+
 ## What else you need
 
 {needs}
@@ -140,6 +147,8 @@ def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace
         id=request.cluster_id,
         seal=request.seal,
         stores=", ".join(map(_name_store, content.stores)),
+        program="" if saved.stored else " and `vault` or `bao`",
+        escrow="" if request.seal == "shamir" else " With an escrow snapshot, you need no seal key.",
         log=_LOG if any("log_key" in store for store in content.stores) else "",
         sites=_describe_sites(content),
         login="only reads, and switches the sites" if request.site_b else "only reads",

@@ -9,6 +9,7 @@ import os
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -24,6 +25,7 @@ from ...catalog.proven import Trial
 from ...catalog.request import Kind
 from ...catalog.restore_tests import describe_damage
 from ...snapshot import combination
+from ...snapshot.archive import SnapshotInfo
 from ...snapshot.chosen import ChosenSnapshot, describe_content
 from ...snapshot.keys import Keys
 from ...snapshot.manifest import Manifest, manifest_path
@@ -117,6 +119,35 @@ def combine(context: Context) -> None:
         sha256=found.to_dict().get("sha256"),
         escrow=chosen["escrow"],
     )
+
+
+def is_opened(context: Context, wanted: FetchResult) -> bool:
+    """Return whether the key shares open this very state. Raises RecoveryError if they are known to be wrong."""
+    candidates, keys = _list_candidates(context), _read_keys(wanted)
+    try:
+        usable = _unseal(context, candidates, wanted)
+    except RecoveryError:
+        # After a rekey, the right shares unseal no earlier escrow snapshot.
+        if any(one.keys.passport["recovery_key_mark"] == keys.passport["recovery_key_mark"] for one in candidates):
+            raise
+        return False
+    fitting = [one.candidate.keys.passport for one in usable if one.opens(keys)]
+    return bool(fitting) and not find_obstacle(wanted.manifest or {}, keys.passport, fitting[0])
+
+
+def open_with_escrow(context: Context, wanted: FetchResult) -> FetchResult:
+    """Return the choice of `combine`, for an isolated node. Raises RecoveryError."""
+    candidates = _list_candidates(context)
+    if not candidates:
+        raise RecoveryError("The stores have no escrow snapshot of this cluster, so only its seal key opens the data.")
+    found, used = _choose_with_log(context, wanted, _unseal(context, candidates, wanted))
+    if found.moment < wanted.moment:
+        context.warn(f"Skipped {wanted.title}: {_OTHER_ROOT_KEY}. The values are older, and may be outdated.")
+    if not used:
+        return found
+    _refuse_obstacle(found, used.candidate)
+    path, info = _write_combined(context, found, used.candidate)
+    return replace(found, path=path, info=info)
 
 
 def _unseal(context: Context, candidates: Sequence[Candidate], wanted: FetchResult) -> list[_Usable]:
@@ -233,19 +264,14 @@ def _read_keys(found: FetchResult) -> Keys:
 
 def _apply_escrow(context: Context, found: FetchResult, candidate: Candidate) -> ChosenSnapshot:
     """Return the description of the combined snapshot. Check mode writes no file."""
-    chosen, name = describe_found(context, found), found.copy.entry.name
-    if obstacle := find_obstacle(found.manifest or {}, get_passport(chosen), candidate.keys.passport):
-        raise RecoveryError(
-            f"Cannot open {name} with an escrow snapshot: {obstacle}. To restore the escrow snapshot itself, and lose "
-            f"all later data, set vault_recovery_snapshot to {candidate.escrow.location}."
-        )
+    chosen = describe_found(context, found)
+    _refuse_obstacle(found, candidate)
     # The key shares of the escrow snapshot's day apply, whatever rekey came later.
     chosen["rekey"] = None
     if context.run.check_mode:
         chosen["passport"] = _replace_seal(get_passport(chosen), candidate.keys.passport)
         return chosen
-    path = Path(make_downloads(context), f"combined-{get_local_name(name)}")
-    info = combination.combine(found.path, chosen["sha256"], candidate.keys, path)
+    path, info = _write_combined(context, found, candidate)
     chosen.update(describe_content(info))
     chosen["path"] = str(path)
     if found.manifest:
@@ -254,6 +280,19 @@ def _apply_escrow(context: Context, found: FetchResult, candidate: Candidate) ->
         chosen["manifest"] = manifest
         write_json(manifest_path(path), manifest)
     return chosen
+
+
+def _refuse_obstacle(found: FetchResult, candidate: Candidate) -> None:
+    if obstacle := find_obstacle(found.manifest or {}, get_passport(found.to_dict()), candidate.keys.passport):
+        raise RecoveryError(
+            f"Cannot open {found.copy.entry.name} with an escrow snapshot: {obstacle}. To restore the escrow snapshot "
+            f"itself, and lose all later data, set vault_recovery_snapshot to {candidate.escrow.location}."
+        )
+
+
+def _write_combined(context: Context, found: FetchResult, candidate: Candidate) -> tuple[Path, SnapshotInfo]:
+    path = Path(make_downloads(context), f"combined-{get_local_name(found.copy.entry.name)}")
+    return path, combination.combine(found.path, found.to_dict()["sha256"], candidate.keys, path)
 
 
 def _replace_seal(passport: Passport, escrow: Passport) -> Passport:

@@ -1,0 +1,149 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run recover_vault_secrets without a cluster. The cores run in this process, so no value passes through Ansible."""
+
+from __future__ import annotations
+
+import os
+from contextlib import ExitStack
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.filter.snapshot_source import snapshot_source
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.program import provide_program
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, recall_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import find_program
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue import check_destination, rescue
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_node import download_state, start_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import find_obstacle
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import RECORD
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import to_bool
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import restore_input
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
+    hide,
+    list_login_secrets,
+    read_task_variables,
+)
+
+Options = dict[str, Any]
+_VARIABLES = (
+    *restore_input.VARIABLES,
+    *(f"vault_secrets_{name}" for name in ("to", "paths", "store", "snapshot", "since", "vault", "directory")),
+    *("vault_recovery_snapshot", "vault_recovery_seal_lost", "vault_recovery_accept_unauthenticated_log"),
+)
+
+
+class ActionModule(Action):
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: Options | None = None) -> Options:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        variables: Options = {}
+        secrets: list[Any] = []
+        try:
+            variables = read_task_variables(self._templar, task_vars or {}, _VARIABLES)
+            with ExitStack() as stack:
+                result = self._rescue(stack, task_vars or {}, variables, secrets)
+        except (CustodesError, AnsibleError, OSError, ValueError) as error:
+            result = {"failed": True, "msg": hide(str(error), variables, secrets)}
+        return dict(escape_result(result))
+
+    def _rescue(self, stack: ExitStack, task_vars: Options, variables: Options, secrets: list[Any]) -> Options:
+        paths, dest = _read_wish(variables)
+        node, settings = _read_node(task_vars, variables), _read_settings(variables)
+        work = stack.enter_context(workspace(node.directory))
+        context, wanted = download_state(settings, work, Terminal(Display().display, Display().warning))
+        if not node.vault_binary:
+            kit = find_kit(task_vars.get("ansible_inventory_sources", ()))
+            saved = recall_servers(kit) if kit else SavedServers()
+            program = provide_program(saved, wanted.manifest or {}, settings.stores, work, context.warn)
+            node = replace(node, vault_binary=program)
+        node, login = _ask_access(node, variables)
+        secrets += [node.key_shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(login)]
+        context.say(["Restoring the snapshot on an isolated node."])
+        restored = start_node(stack, context, wanted, node, os.environ, restore_input.ask_seal_secret)
+        if not restored.client.token:
+            auth.authenticate(restored.client, login, os.environ)
+        directory = controller_path(variables.get("vault_secrets_directory") or "~/vault-secrets-recovery")
+        return rescue(restored, paths, dest, Path(directory, RECORD), check_mode=self._task.check_mode)
+
+
+def _read_wish(variables: Options) -> tuple[list[str], Path]:
+    paths, file = variables.get("vault_secrets_paths"), variables.get("vault_secrets_to")
+    if not paths or not file:
+        raise ConfigError(
+            "Cannot read a secret: set vault_secrets_paths, such as secret/app/db, and vault_secrets_to, such as "
+            "rescued.json. Nothing was started."
+        )
+    dest = Path(controller_path(str(file)))
+    check_destination(dest)
+    return list(map(str, paths if isinstance(paths, list) else [paths])), dest
+
+
+def _read_node(task_vars: Options, variables: Options) -> NodeOptions:
+    if task_vars["inventory_hostname"] != "localhost":
+        raise ConfigError("vault_secrets_to works only on the controller. Add -e vault_secrets_host=localhost.")
+    options = dict(variables.get("vault_secrets_node", {}))
+    options["vault_binary"] = variables.get("vault_binary") or options.get("vault_binary")
+    options["key_shares"] = parse_key_shares(options.get("key_shares") or variables.get("vault_key_shares"))
+    namespace = variables.get("vault_secrets_vault", {}).get("namespace") or read_option(os.environ, "namespace")
+    node = restore_input.read_node({"namespace": namespace, **operator_path(task_vars, options)})
+    if not node.isolation_ensured_by and (obstacle := find_obstacle()):
+        raise ConfigError(
+            f"This machine cannot isolate a node, because {obstacle}. Nothing was started. Run this as root on any "
+            "Linux machine with the package bubblewrap."
+        )
+    return replace(node, vault_binary=node.vault_binary and find_program(node.vault_binary))
+
+
+def _read_settings(variables: Options) -> Settings:
+    store = variables.get("vault_secrets_store") or variables.get("vault_recovery_store")
+    settings = restore_input.read_recovery({**variables, "vault_recovery_store": store})
+    requests = map(variables.get, ("vault_secrets_snapshot", "vault_secrets_since", "vault_recovery_snapshot"))
+    known = settings.stores if settings.store else []
+    # A file becomes a store, and is therefore copied. The node deletes the file that it has restored.
+    source = snapshot_source(next(filter(None, requests), LATEST), "vault_secrets_snapshot", known, controller=True)
+    if not source["stores"]:
+        raise ConfigError("Cannot read a secret: run this in a recovery kit, or set vault_store. Nothing was started.")
+    return replace(
+        settings,
+        store=source["stores"][0],
+        other_stores=source["stores"][1:],
+        snapshot=source["snapshot"],
+        seal_lost=to_bool(variables.get("vault_recovery_seal_lost", False)),
+        accept_unauthenticated_log=to_bool(variables.get("vault_recovery_accept_unauthenticated_log", False)),
+    )
+
+
+def _ask_access(node: NodeOptions, variables: Options) -> tuple[NodeOptions, Options]:
+    """Return the node with the key shares, and the login that replaces them."""
+    node = replace(node, key_shares=node.key_shares or parse_key_shares(restore_input.ask_key_shares(), "the answers"))
+    login = variables.get("vault_secrets_vault", {})
+    if node.key_shares or node.restored_role_id or any(list_login_secrets(login)):
+        return node, login
+    login = auth.with_token(login, ask("Without key shares, enter a token from before the snapshot", True))
+    if not auth.find_token(login, os.environ):
+        raise ConfigError("Cannot read a secret without key shares or a login. Enter them, or set vault_key_shares.")
+    return node, login

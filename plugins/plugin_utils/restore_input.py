@@ -1,0 +1,67 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the variables and the answers with which an action restores a snapshot on an isolated node."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import fields, replace
+from typing import Any
+
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
+from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
+    Settings,
+    needs_age_key,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import find_key_shares
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+
+_RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")
+"""The options of a recovery that decide which snapshot it restores, and how it verifies the result."""
+VARIABLES = (
+    *(f"vault_recovery_{name}" for name in _RECOVERY),
+    *("vault_store", "vault_escrow_stores", "vault_secrets_node", "vault_key_shares", "vault_binary"),
+)
+_SEAL_SECRETS = {"current_key_id": "current_key", "address": "token"}
+"""The secret that a kit lacks, by an option that only a static or a transit seal has."""
+
+
+def read_recovery(variables: Mapping[str, Any]) -> Settings:
+    """Return the settings of a recovery, which may lack a store. Raises CustodesError."""
+    options = {name: variables.get(f"vault_recovery_{name}") for name in _RECOVERY}
+    options["previous_auth"] = variables.get("vault_protect_previous_auth")
+    options["store"] = options["store"] or read_stores(variables.get("vault_store", []), "vault_store", controller=True)
+    escrow_stores = read_stores(variables.get("vault_escrow_stores", []), "vault_escrow_stores", controller=True)
+    settings = replace(read_settings(options, {"groups": {}}), escrow_stores=escrow_stores)
+    if settings.store and any(map(needs_age_key, settings.list_escrow_stores(settings.stores))):
+        return replace(settings, typed_age_identity=ask("Private age key of the store", True))
+    return settings
+
+
+def read_node(options: Mapping[str, Any]) -> NodeOptions:
+    """Return the variable vault_secrets_node, which may lack a login."""
+    names = {one.name for one in fields(NodeOptions)}
+    node = NodeOptions(**{name: value for name, value in clean_secrets(options).items() if name in names and value})
+    return replace(node, restore_timeout=parse_duration(node.restore_timeout))
+
+
+def ask_seal_secret(node: NodeOptions) -> NodeOptions:
+    """Return the options with the secret of a static or a transit seal."""
+    missing = [secret for option, secret in _SEAL_SECRETS.items() if option in node.seal_options]
+    if missing and not node.seal_credentials and missing[0] not in node.seal_options:
+        answer = ask(f"{missing[0]} of the seal, which the kit lacks. Leave it empty to use only the escrow", True)
+        return replace(node, seal_credentials={missing[0]: answer.strip()} if answer else {})
+    return node
+
+
+def ask_key_shares() -> list[str]:
+    """Return the shares that their holders type in turn."""
+    shares: list[str] = []
+    while answer := ask(f"Key share {len(shares) + 1}. Leave it empty after the last share", True):
+        shares += find_key_shares(answer)
+    return shares
