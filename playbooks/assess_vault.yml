@@ -80,6 +80,7 @@
         __assess_vault: "{{ __assess_inputs.vault }}"
         __assess_stores: "{{ __assess_inputs.stores }}"
         __assess_timers: "{{ __assess_inputs.timers }}"
+        __assess_free_bytes: "{{ __assess_inputs.free_bytes }}"
         __assess_rpo: "{{ __assess_inputs.rpo if vault_rpo | default(none) in [none, ''] else vault_rpo }}"
         __assess_directory: "{{ vault_assess_directory | default('.', true) }}"
         __assess_fail_on: "{{ vault_assess_fail_on | default('never', true) }}"

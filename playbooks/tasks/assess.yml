@@ -5,6 +5,7 @@
 # __assess_stores  List of stores with their credentials, as the filter `stores` returns it. It may be empty.
 # __assess_rpo  Maximum loss of data. Empty means that of the backup.
 # __assess_timers  Optional. The problem of the snapshot timer on each inspected host.
+# __assess_free_bytes  Optional. The free disk space for the data of each node.
 # __assess_directory  Directory for the page and the JSON.
 # __assess_fail_on  never, fails or unknown.
 #
@@ -13,6 +14,8 @@
   custodes.security_dr._vault_assessment:
     vault: "{{ __assess_vault | custodes.security_dr.controller_connection }}"
     timers: "{{ __assess_timers | default({}) }}"
+    free_bytes: "{{ __assess_free_bytes | default({}) }}"
+    rto: "{{ vault_recovery_rto | default(lookup('custodes.security_dr.renamed', 'vault_recovery_rto', default='')) | default(omit, true) }}"
     options:
       stores: "{{ __assess_stores | default(omit, true) }}"
       rpo: "{{ omit if __assess_rpo in [none, ''] else __assess_rpo | string }}"

@@ -10,6 +10,7 @@ from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import ASSESSMENT_SPEC, assess_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
@@ -23,6 +24,8 @@ SPEC: dict[str, dict[str, Any]] = {
     "vault": {"type": "dict", "required": True},
     "options": {"type": "dict", "required": True},
     "timers": {"type": "dict", "default": {}},
+    "free_bytes": {"type": "dict", "default": {}},
+    "rto": {"type": SECONDS},
 }
 
 
@@ -43,7 +46,7 @@ class ActionModule(Action):
             options = validate_options("the assessment", {**CONNECTION_SPEC, **AUTH_SPEC, **ASSESSMENT_SPEC}, given)
             if options["url"]:
                 options["url"] = normalize_address(options["url"])
-            result = assess_options(options, os.environ, args["timers"])
+            result = assess_options(options, os.environ, args["timers"], args["free_bytes"], args["rto"])
         except CustodesError as error:
             result = {"failed": True, "msg": str(error)}
         return mask_result(result, given, list_login_secrets(given))

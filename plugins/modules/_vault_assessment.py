@@ -38,6 +38,13 @@ options:
     description: Problem of the snapshot timer, or an empty string, by host.
     type: dict
     default: {}
+  free_bytes:
+    description: Free disk space in the server's data directory, or null, by host.
+    type: dict
+    default: {}
+  rto:
+    description: Recovery time objective, in seconds or as a duration. By default, that of the recovery.
+    type: raw
 """
 
 EXAMPLES = r"""

@@ -522,6 +522,41 @@ situations:
       'vault_snapshot_restore_result{result="passed"}': [1, 0, 1]
       'vault_snapshot_restore_result{result="failed"}': [0, 1, 0]
 
+  - alert: VaultLeasesGrowing
+    fault: A path gains 20,000 leases
+    near_miss: A large count is steady
+    threshold: new leases
+    job: node
+    series:
+      vault_snapshot_taken_timestamp_seconds: now-5
+      'vault_snapshot_leases{lease_path="auth/approle"}': [10, 20010, 9000]
+      'vault_snapshot_leases{lease_path="auth/jwt"}': [200000, 200000, 215000]
+      'vault_snapshot_taken_timestamp_seconds{instance="host-2"}': now-300
+      'vault_snapshot_leases{instance="host-2", lease_path="auth/approle"}': 90000
+
+  - alert: VaultDiskTooSmall
+    fault: The database outgrows a disk
+    near_miss: A restore fits
+    threshold: free space / database
+    job: node
+    series:
+      vault_snapshot_taken_timestamp_seconds: now-5
+      vault_snapshot_database_bytes: [100, 1001, 1000]
+      'vault_snapshot_taken_timestamp_seconds{instance="host-2"}': now-300
+      'vault_snapshot_database_bytes{instance="host-2"}': 5000
+      'vault_snapshot_data_free_bytes{instance="host-2"}': 3000
+
+  - alert: VaultRestoreTestSlow
+    fault: A restore test takes 16 minutes
+    near_miss: A later one is faster
+    threshold: duration
+    job: node
+    series:
+      vault_snapshot_last_restored_timestamp_seconds: now-5
+      vault_snapshot_last_restored_duration_seconds: [60, 960, 900]
+      'vault_snapshot_last_restored_timestamp_seconds{instance="host-2"}': now-300
+      'vault_snapshot_last_restored_duration_seconds{instance="host-2"}': 960
+
   - alert: VaultRestoreTestStale
     fault: The last restore test passed eight days ago
     near_miss: It passed seven days ago

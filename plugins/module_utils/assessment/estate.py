@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from ..backup.schedule import DEFAULT_RPO, MIN_RPO
+from ..recovery.engine.settings import Settings
 from .facts import Backups, Cluster, Log, Regions, Snapshot, Standby, Unknown
 from .fixes import Fixes
 from .places import Places
@@ -75,6 +76,8 @@ class Estate:
     Attributes:
         rpo: the user's objective in seconds.
         timers: the result of `find_timer_problem` for each inspected host with a snapshot agent.
+        free_bytes: the free disk space for the data of each node in the inventory, or None if it was not read.
+        rto: the recovery time objective in seconds.
     """
 
     cluster: Cluster
@@ -85,6 +88,8 @@ class Estate:
     standby: Standby | None = None
     regions: Regions = field(default_factory=Regions)
     timers: Mapping[str, str] = field(default_factory=dict)
+    free_bytes: Mapping[str, int | None] = field(default_factory=dict)
+    rto: float = Settings.rto
 
     @property
     def snapshots(self) -> list[Snapshot]:

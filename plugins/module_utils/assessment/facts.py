@@ -182,6 +182,15 @@ class Cluster:
         return identify_cluster(self.id, self.name, None if isinstance(self.keys, Unknown) else self.keys)
 
 
+class Growth(NamedTuple):
+    """The bytes of a snapshot's database, its leases by path, and those of `seconds` earlier. None is unknown."""
+
+    state_size: int | None = None
+    leases: Mapping[str, int] | None = None
+    earlier_leases: Mapping[str, int] | None = None
+    seconds: float = 0
+
+
 @dataclass(frozen=True)
 class Snapshot:
     """The snapshot that a recovery of ``latest`` chooses in a store.
@@ -206,6 +215,7 @@ class Snapshot:
     newer: str = ""
     tampering: str = ""
     opened: tuple[str, float] | None = None
+    growth: Growth = field(default_factory=Growth)
 
     @property
     def is_escrow(self) -> bool:

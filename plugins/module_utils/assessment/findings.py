@@ -12,6 +12,7 @@ from ..base.times import format_time
 from ..vault.products import OPENBAO, RESTORE_ADVISORIES, VAULT, find_restore_fix, parse_version
 from .estate import FAILS, SURVIVES, Estate, Finding
 from .facts import Certificate, Elector, Snapshot, Unknown
+from .growth import check_growth
 from .kit import check_kit
 from .log_archive import check_log_archives
 from .pki import check_pki
@@ -37,6 +38,7 @@ def list_findings(estate: Estate) -> list[Finding]:
         check_log_archives,
         check_kit,
         _check_places,
+        check_growth,
     )
     return list(dict.fromkeys(finding for check in checks for finding in check(estate)))
 

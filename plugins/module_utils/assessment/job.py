@@ -46,7 +46,11 @@ DISASTERS = (
 
 
 def assess_options(
-    options: Mapping[str, Any], environ: Mapping[str, str], timers: Mapping[str, str] | None = None
+    options: Mapping[str, Any],
+    environ: Mapping[str, str],
+    timers: Mapping[str, str] | None = None,
+    free_bytes: Mapping[str, int | None] | None = None,
+    rto: float | None = None,
 ) -> dict[str, Any]:
     """Return the result of vault_assessment_info for its validated options. Raises CustodesError."""
     if options["rpo"] is not None and options["rpo"] <= 0:
@@ -54,7 +58,9 @@ def assess_options(
     stores, rpo, inventory = options["stores"] or [], options["rpo"], options["inventory"]
     regions = Regions((options["cluster_region"] or "").strip(), (options["seal_region"] or "").strip())
     connection = Connection.from_options(options)
-    assessment = assess(connection, options, environ, stores, rpo, inventory, options["sites"], regions, timers)
+    assessment = assess(
+        connection, options, environ, stores, rpo, inventory, options["sites"], regions, timers, free_bytes, rto
+    )
     return {"changed": False, "assessment": assessment}
 
 
@@ -68,12 +74,15 @@ def assess(
     sites: Mapping[str, Any] | None = None,
     regions: Regions | None = None,
     timers: Mapping[str, str] | None = None,
+    free_bytes: Mapping[str, int | None] | None = None,
+    rto: float | None = None,
 ) -> dict[str, Any]:
     """Observe a cluster and its stores, and return the assessment. Raises CustodesError only for invalid options."""
     standby, url = observe_sites(connection, sites) if sites else (None, connection.url)
     cluster = observe_cluster(replace(connection, url=url), options, environ, needs_keys=bool(stores or sites))
     backups = observe_stores(stores, cluster, time.time())
-    return conclude(Estate(cluster, backups, time.time(), rpo, inventory, standby, regions or Regions(), timers or {}))
+    estate = Estate(cluster, backups, time.time(), rpo, inventory, standby, regions or Regions(), timers or {})
+    return conclude(replace(estate, free_bytes=free_bytes or {}, rto=rto or estate.rto))
 
 
 def conclude(estate: Estate) -> dict[str, Any]:

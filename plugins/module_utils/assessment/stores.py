@@ -32,6 +32,7 @@ from ..stores.encrypted import FIELD
 from ..stores.options import parse_store
 from ..stores.s3_client import Bucket
 from .facts import Backups, Cluster, Log, NoSnapshot, Snapshot, Unknown
+from .growth import observe_growth
 from .locks import observe_lock
 from .log_status import find_opened_time, observe_log
 
@@ -206,6 +207,7 @@ def _describe(found: FetchResult) -> Snapshot | Unknown:
         was_read=found.info is not None,
         newer=found.newer_foreign[0]["name"] if found.newer_foreign else "",
         tampering=found.tampering,
+        growth=observe_growth(found),
     )
     if FIELD in manifest:
         doubt = Unknown("It is encrypted, so its keys were not seen. Add age_identity to the store.")

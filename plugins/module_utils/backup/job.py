@@ -44,6 +44,7 @@ from ..vault.login_refusals import explaining_denials
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
 from . import metrics, pki_metrics, server_files, take
+from .capacity import add_state_size, read_free_bytes
 from .dependencies import read_dependencies
 from .download import Source
 from .escrow_check import check_escrow
@@ -452,6 +453,7 @@ class _Run:
         ]
         origin = replace(origin, dependencies=dependencies, site=self.claim[0], site_generation=self.claim[1])
         manifest = build_manifest(name, info, origin, taken_at)
+        manifest = add_state_size(manifest, info.state_size)
         self.line = self._trace(identify(manifest))
         self._record_line(manifest)
         manifest["flagged"] = self._get_flag_reason(info, origin)
@@ -581,8 +583,9 @@ class _Run:
         except FileError as error:
             report.warnings.append(str(error))
         if path := self.settings.metrics_file:
+            free = read_free_bytes(self.settings.data_directory)
             _write_metrics(
-                report, state, self.uploads, path, ended, self.settings.name, self.settings.rpo, self.pki_text
+                report, state, self.uploads, path, ended, self.settings.name, self.settings.rpo, self.pki_text, free
             )
 
 
@@ -609,6 +612,7 @@ def _write_metrics(
     name: str,
     rpo: float | None,
     pki_text: str | None = None,
+    free_bytes: int | None = None,
 ) -> None:
     if pki_text is None:
         pki_text = pki_metrics.read_previous(path)
@@ -616,6 +620,7 @@ def _write_metrics(
         values = {
             "duration_seconds": report.duration,
             "rpo_seconds": rpo,
+            "data_free_bytes": free_bytes,
             "escrow_outdated": report.escrow_outdated,
             "kit_outdated": report.kit_outdated,
         }

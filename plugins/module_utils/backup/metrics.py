@@ -10,6 +10,8 @@ from datetime import datetime
 from typing import Any
 
 from ..base.textfile import Family, render_gauges
+from ..base.times import parse_time
+from .capacity import limit_paths, read_leases, read_state_size
 from .state import State
 from .take import Upload
 
@@ -22,6 +24,9 @@ _RUN_METRICS = {
     "rpo_seconds": "Recovery point objective: the maximum acceptable age of the last snapshot.",
     "duration_seconds": "Duration of the last run.",
     "size_bytes": "Size of the last verified snapshot.",
+    "taken_timestamp_seconds": "Time of the last verified snapshot of this host.",
+    "database_bytes": "Uncompressed size of the data in the last verified snapshot.",
+    "data_free_bytes": "Free disk space in the data directory of this node at the last run.",
     "index": "Raft index of the last verified snapshot.",
     "keys": "Number of storage keys in the last verified snapshot.",
     "escrow_outdated": "Whether the root key or the recovery keys have changed since the last escrow snapshot.",
@@ -46,6 +51,9 @@ def describe_run(
         "last_run_timestamp_seconds": ended.timestamp(),
         **of_run,
         "size_bytes": last_manifest.get("size"),
+        "taken_timestamp_seconds": parse_time(last_manifest.get("taken_at")) or None,
+        "database_bytes": read_state_size(last_manifest),
+        "leases": read_leases(last_manifest),
         "index": last_manifest.get("index"),
         "product": last_manifest.get("product"),
         "version": last_manifest.get("vault_version"),
@@ -68,7 +76,7 @@ def render(
 
     Args:
         result: one of RESULTS.
-        values: a value for each key of _RUN_METRICS, and for ``product`` and ``version``.
+        values: a value for each key of _RUN_METRICS, and for ``leases``, ``product`` and ``version``.
             Values that are None or missing are omitted.
         destinations: label and values of each destination. The keys are those of _DESTINATION_METRICS, plus
             ``previous_generations``.
@@ -81,6 +89,9 @@ def render(
     if values.get("product"):
         server = {"product": values["product"], "version": values.get("version") or ""}
         families.append(("server_info", "Product and version that created the last snapshot.", [(server, 1)]))
+    if values.get("leases") is not None:
+        leases = [({"lease_path": path}, count) for path, count in limit_paths(values["leases"]).items()]
+        families.append(("leases", "Number of leases in the last verified snapshot.", leases))
     for name, text in _DESTINATION_METRICS.items():
         families.append((name, text, [({"destination": label}, stats.get(name)) for label, stats in destinations]))
     previous = [

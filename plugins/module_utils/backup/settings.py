@@ -40,6 +40,7 @@ _KNOWN_OPTIONS = {
     "destinations",
     "state_directory",
     "metrics_file",
+    "data_directory",
     "only_on_leader",
     "accept_flagged",
     "seal_key_id",
@@ -96,6 +97,7 @@ class Settings:
             IDs.
         name: name of the cluster in the metrics, if this host backs up several clusters.
         rpo: recovery point objective in seconds, or None.
+        data_directory: that of the server on this host, or "" if it is not known.
     """
 
     vault: Mapping[str, Any]
@@ -113,6 +115,7 @@ class Settings:
     recovery_role: str | None
     name: str = ""
     rpo: float | None = None
+    data_directory: str = ""
 
     @classmethod
     def from_config(cls, config: Mapping[str, Any], environ: Mapping[str, str]) -> Settings:
@@ -142,6 +145,7 @@ class Settings:
             accept_flagged=bool(config.get("accept_flagged")),
             name=str(config.get("name") or ""),
             rpo=read_rpo(config.get("rpo"), "rpo"),
+            data_directory=str(config.get("data_directory") or ""),
             seal_key_id=config.get("seal_key_id"),
             recovery_role=check_role_path(config["recovery_role"]) if config.get("recovery_role") else None,
             **{name: _read_number(config, name) for name in _NUMERIC_OPTIONS},

@@ -46,6 +46,7 @@ _TRIAL = {
     "failed": [str],
     "secrets": {str: int},
     "overdue_at": int,
+    "seconds": int,
 }
 _TALLY = {"quarter": str, "snapshot": _SNAPSHOT, "passed": int, "failed": int}
 _LAST_PROOF = {"proven_at": str, "snapshot": str, "keys": {str: str}, "checks": {str: str}}

@@ -33,6 +33,7 @@ class Trial(TypedDict):
         secrets: the number of secrets in each mount, if COUNTS has passed.
         overdue_at: the time by which the schedule must have repeated the test, or 0 if there is no schedule.
         escrow: the name of the escrow snapshot with which ESCROW has passed, or "" if that is not recorded.
+        seconds: the duration of a restore test, or 0 if that is not recorded.
     """
 
     by: str
@@ -44,6 +45,7 @@ class Trial(TypedDict):
     secrets: dict[str, int]
     overdue_at: int
     escrow: str
+    seconds: int
 
 
 class Standing(NamedTuple):
@@ -85,6 +87,7 @@ def make_trial(
         secrets={},
         overdue_at=0,
         escrow="",
+        seconds=0,
     )
 
 
@@ -112,6 +115,12 @@ def find_escrow_proofs(trials: Sequence[Trial], snapshot: Manifest, now: float) 
         if proof := judge(relevant, snapshot, now, ESCROW).proof:
             proofs[name] = proof
     return proofs
+
+
+def find_last_passed_test(trials: Sequence[Trial], snapshot: Manifest) -> Trial | None:
+    """Return the newest restore test of a snapshot's cluster that has passed, on any host."""
+    passes = [trial for trial in list_own(trials, snapshot) if trial["by"] == RESTORE_TEST and trial["passed"]]
+    return passes[-1] if passes else None
 
 
 def list_own(trials: Sequence[Trial], snapshot: Manifest) -> list[Trial]:

@@ -27,7 +27,8 @@ _DISTINCT_NAMES = (
     "VaultCanarySilent|VaultEscrowOutdated|VaultKitOutdated|VaultLogArchiveLagging|VaultLogArchiveUntrusted|"
     "VaultPkiCrlExpiring|VaultPkiIssuerExpiring|VaultPkiNotSeen|VaultRequestsFailing|VaultRestoreTestFailed|"
     "VaultRestoreTestStale|VaultSnapshotDestinationFailed|VaultSnapshotFailed|VaultSnapshotMetricsMissing|"
-    "VaultSnapshotShrinking|VaultSnapshotStale|VaultStandbySiteLagging"
+    "VaultSnapshotShrinking|VaultSnapshotStale|VaultStandbySiteLagging|VaultDiskTooSmall|VaultLeasesGrowing|"
+    "VaultRestoreTestSlow"
 )
 _COMPONENTS = "alertmanager|certificates|fluent_bit|grafana|loki|prometheus|vault"
 

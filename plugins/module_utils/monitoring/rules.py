@@ -24,7 +24,7 @@ _JOB_MATCHER = re.compile(r'\bjob(=~?) ?"([^"]*)"')
 _RESERVED = frozenset(
     {"alertname", "severity", "component", "prometheus", "instance", "job", "namespace", "pod", "name", "route"}
     | {"destination", "device", "integration", "mountpoint", "part", "reason", "rule", "status", "tenant", "vault"}
-    | {"backend", "mount", "issuer"}
+    | {"backend", "mount", "issuer", "lease_path"}
 )
 _ABOUT_THIS_SERVER = ("Watchdog", "PrometheusNotIngesting")
 

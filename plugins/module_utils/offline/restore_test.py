@@ -36,7 +36,7 @@ from ..catalog.evidence import add_trial, read_record, summarize_found
 from ..catalog.fetch import FetchResult
 from ..catalog.history import EMPTY, judge_newest, read_history
 from ..catalog.inventory import get_likely_time, take_inventory
-from ..catalog.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, list_own, make_trial
+from ..catalog.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_last_passed_test, list_own, make_trial
 from ..catalog.request import LATEST
 from ..catalog.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..node import agent_units
@@ -165,8 +165,9 @@ def skip_unless_due(settings: Settings) -> str:
     is_due = not is_recent or not judge_newest(history, 0).proof or Path(agent_units.RESTORE_TEST_REQUEST).exists()
     reason = settings.server.find_obstacle() if is_due else "a restore test has recently passed"
     if reason and settings.metrics_file:
-        passes = [trial["ended_at"] for trial in list_own(tests, history["snapshot"]) if trial["passed"]]
-        textfile.write(settings.metrics_file, _render([_describe_last_pass(int(max(passes, default=0)))]))
+        last = find_last_passed_test(tests, history["snapshot"])
+        passed_at, seconds = (int(last["ended_at"]), last["seconds"]) if last else (0, 0)
+        textfile.write(settings.metrics_file, _render(_describe_last_pass(passed_at, seconds)))
     return reason
 
 
@@ -332,6 +333,7 @@ def _check_losses(previous: Mapping[str, int], counts: Mapping[str, int], max_pe
 def _make_trial(settings: Settings, snapshot: FetchResult | None, report: Report, checks: Sequence[str]) -> Trial:
     now = time.time()
     trial = make_trial(RESTORE_TEST, now, summarize_found(snapshot) if snapshot else {})
+    trial["seconds"] = report["seconds"]
     if report["problem"]:
         trial.update({"failed": [*checks], "problem": report["problem"]})
     else:
@@ -364,16 +366,20 @@ def _write_beside(store: Store, snapshot: FetchResult, report: Report) -> None:
 def render_metrics(report: Report) -> str:
     """Return the content of the metrics file."""
     results = [({"result": name}, name == report["result"]) for name in RESULTS]
+    seconds_of_pass = report["seconds"] if report["result"] == PASSED else 0
     families: list[textfile.Family] = [
-        _describe_last_pass(report["last_passed"]),
+        *_describe_last_pass(report["last_passed"], seconds_of_pass),
         ("restore_duration_seconds", "Duration of the last restore test.", [({}, report["seconds"])]),
         ("restore_result", "1 if the result label matches the last restore test, otherwise 0.", results),
     ]
     return _render(families)
 
 
-def _describe_last_pass(passed_at: int) -> textfile.Family:
-    return "last_restored_timestamp_seconds", "Time of the last restore test that passed, or 0.", [({}, passed_at)]
+def _describe_last_pass(passed_at: int, seconds: int) -> list[textfile.Family]:
+    return [
+        ("last_restored_timestamp_seconds", "Time of the last restore test that passed, or 0.", [({}, passed_at)]),
+        ("last_restored_duration_seconds", "Duration of the last restore test that passed.", [({}, seconds or None)]),
+    ]
 
 
 def _render(families: list[textfile.Family]) -> str:

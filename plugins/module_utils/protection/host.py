@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypedDict
 
+from ..backup.capacity import read_free_bytes
 from ..base.errors import FileError, RecoveryError, VaultConfigError
 from ..base.files import read_json, read_secret
 from ..base.programs import find_installed
@@ -92,6 +93,7 @@ class Facts(TypedDict, total=False):
         sandbox_obstacle: see `sandbox.find_obstacle`.
         timeout: the time limit of the installed snapshot service.
         timer_problem: see `find_timer_problem`. Only a host with a snapshot agent has it.
+        data_free_bytes: the free disk space in the data directory of the running server, or None.
         units: the UNIT_OPTIONS of each service in `configs`.
         files: see `save_files`.
         unreadable: the errors for the files of an installed agent that are damaged.
@@ -114,6 +116,7 @@ class Facts(TypedDict, total=False):
     credentials: dict[str, str]
     timeout: str
     timer_problem: str
+    data_free_bytes: int | None
     units: dict[str, dict[str, str]]
     files: dict[str, SavedFile]
     unreadable: list[str]
@@ -174,6 +177,7 @@ def inspect_host(options: Mapping[str, Any], run: RunProgram) -> Facts:
         facts["unreadable"].append(str(error))
     if facts["configs"]["snapshot"]:
         facts["timer_problem"] = find_timer_problem(f"snapshot{suffix}", run)
+    facts["data_free_bytes"] = read_free_bytes(facts["server"].get("data_path", ""))
     facts["escrows"] = _ask_for_escrows(facts["configs"]["restore-test"], run)
     return facts
 

@@ -193,6 +193,68 @@ groups:
             snapshots can be restored.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-restore-test-stale.md
 
+      # Only the newest test of a cluster counts. The threshold is the default of vault_recovery_rto.
+      - alert: VaultRestoreTestSlow
+        expr: >-
+          max by (cluster) (vault_snapshot_last_restored_duration_seconds and vault_snapshot_last_restored_timestamp_seconds
+          == on (cluster) group_left () max by (cluster) (last_over_time(vault_snapshot_last_restored_timestamp_seconds[26h]))) > (15 * 60)
+        keep_firing_for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A restore of Vault{{ with $labels.cluster }} cluster {{ . }}{{ end }} no longer fits the recovery time objective.
+          description: The last restore test that passed took {{ $value | humanizeDuration }}.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-restore-test-slow.md
+
+      # A former leader still exports the values of its last snapshot. This selects the host with the newest one.
+      - record: security:vault_snapshot_newest:timestamp_seconds
+        expr: >-
+          vault_snapshot_taken_timestamp_seconds == on (cluster, vault) group_left ()
+          max by (cluster, vault) (last_over_time(vault_snapshot_taken_timestamp_seconds[26h]) < time() + 300)
+        labels: {}
+
+      # An old snapshot must not become the baseline.
+      - record: security:vault_leases:count
+        expr: >-
+          max by (cluster, vault, lease_path) (vault_snapshot_leases
+          and on (cluster, vault, instance) security:vault_snapshot_newest:timestamp_seconds > time() - 26 * 3600)
+        labels: {}
+
+      # The same time of the previous day hides a daily cycle. A path without a series then had at most as many leases as the
+      # smallest series. Without any sample of that time, the lowest value since then counts.
+      - record: security:vault_leases:growth1d
+        expr: >-
+          security:vault_leases:count - security:vault_leases:count offset 1d
+          or security:vault_leases:count - on (cluster, vault) group_left () min by (cluster, vault) (security:vault_leases:count offset 1d)
+          or security:vault_leases:count - min_over_time(security:vault_leases:count[1d])
+        labels: {}
+
+      # keep_firing_for covers a daily snapshot that is later than the previous one.
+      - alert: VaultLeasesGrowing
+        expr: >-
+          security:vault_leases:growth1d > (10000)
+          and security:vault_leases:count > 1.2 * (security:vault_leases:count - security:vault_leases:growth1d)
+        keep_firing_for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: The leases of {{ $labels.lease_path }} are growing{{ with or $labels.vault $labels.cluster }} in the cluster {{ . }}{{ end }}.
+          description: The path has gained {{ $value | humanize }} leases within a day. Too many leases exhaust Vault's memory and disk.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-leases-growing.md
+
+      # The threshold is the free space that a recovery requires. Only an agent on a node knows the free space.
+      - alert: VaultDiskTooSmall
+        expr: >-
+          vault_snapshot_data_free_bytes / on (cluster, vault) group_left () max by (cluster, vault)
+          (vault_snapshot_database_bytes and security:vault_snapshot_newest:timestamp_seconds) < (3)
+        keep_firing_for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Vault's database is outgrowing the disk of {{ $labels.instance }}.
+          description: The free space is {{ $value | printf "%.2f" }} times the size of the database. A restore needs 3 times that size.
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-disk-too-small.md
+
       - alert: VaultPkiIssuerExpiring
         expr: vault_pki_issuer_usable_until_timestamp_seconds - time() < (30 * 86400)
         keep_firing_for: 1m

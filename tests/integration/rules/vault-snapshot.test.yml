@@ -302,3 +302,31 @@ tests:
               summary: The CRL of the issuer ca of pki/ has expired.
               description: Vault also serves an expired CRL. A client that checks it rejects every certificate of this issuer.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-crl-expiring.md
+
+  - name: A new path floods on a new leader at 30 h, beside a steady one. A third leader sees it revoked at 40 h, and fails at 45 h
+    interval: 5m
+    input_series:
+      - {series: 'vault_snapshot_taken_timestamp_seconds{instance="a"}', values: 0+300x359 107700x240}
+      - {series: 'vault_snapshot_leases{instance="a", lease_path="other"}', values: 0x600}
+      - {series: 'vault_snapshot_leases{instance="a", lease_path="auth/jwt"}', values: 200000x600}
+      - {series: 'vault_snapshot_taken_timestamp_seconds{instance="b"}', values: _x360 108000x240}
+      - {series: 'vault_snapshot_leases{instance="b", lease_path="auth/jwt"}', values: _x360 200000x240}
+      - {series: 'vault_snapshot_leases{instance="b", lease_path="auth/approle"}', values: _x360 50000x240}
+      - {series: 'vault_snapshot_taken_timestamp_seconds{instance="c"}', values: _x480 144000x60}
+      - {series: 'vault_snapshot_leases{instance="c", lease_path="auth/jwt"}', values: _x480 200000x60}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by (lease_path) (ALERTS{alertname="VaultLeasesGrowing"})
+        exp_samples: []
+      - eval_time: 29h
+        expr: count by (lease_path) (ALERTS{alertname="VaultLeasesGrowing"})
+        exp_samples: []
+      - eval_time: 39h
+        expr: count by (lease_path) (ALERTS{alertname="VaultLeasesGrowing"})
+        exp_samples: [{labels: '{lease_path="auth/approle"}', value: 1}]
+      - eval_time: 42h
+        expr: count by (lease_path) (ALERTS{alertname="VaultLeasesGrowing"})
+        exp_samples: []
+      - eval_time: 48h
+        expr: count by (lease_path) (ALERTS{alertname="VaultLeasesGrowing"})
+        exp_samples: []

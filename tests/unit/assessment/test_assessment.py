@@ -17,6 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
     Cluster,
     Elector,
     Follower,
+    Growth,
     Lock,
     Login,
     Mount,
@@ -69,7 +70,7 @@ CLUSTER = Cluster(
     threshold=3,
     shares=5,
 )
-SNAPSHOT = Snapshot("prod.snap", NOW - 600, KEYS, MANIFEST, was_read=True)
+SNAPSHOT = Snapshot("prod.snap", NOW - 600, KEYS, MANIFEST, was_read=True, growth=Growth(2**20, {}))
 BUCKET = {"type": "s3", "bucket": "backups", "prefix": "prod"}
 OWN_SERVER = {**BUCKET, "endpoint_url": "https://minio.example.com"}
 DIRECTORY = {"type": "filesystem", "path": "/backups"}
@@ -109,7 +110,10 @@ def recorded(login):
 
 
 def assess(stores=(STORE, ESCROW), rpo=None, standby=None, regions=Regions("on-premises"), **changes):  # noqa: B008
-    return conclude(Estate(replace(CLUSTER, **changes), stores, NOW, rpo, standby=standby, regions=regions))
+    result = conclude(Estate(replace(CLUSTER, **changes), stores, NOW, rpo, standby=standby, regions=regions))
+    # These facts have no disks and no timed restore. test_growth.py covers both.
+    result["findings"] = [one for one in result["findings"] if one["id"] not in ("disk_too_small", "restore_too_slow")]
+    return result
 
 
 def row(name, **facts):

@@ -108,6 +108,8 @@ class AgentRenderer:
         config = settings.build_config()
         if settings.metrics_directory:
             config["metrics_file"] = f"{settings.metrics_directory}/vault_snapshot{self.suffix}.prom"
+        if settings.only_on_leader and (data_directory := self._find_data_directory()):
+            config["data_directory"] = data_directory
         if self.has_sites:
             config["site_host"] = self.host
         if self.agent.data_directory:
@@ -117,6 +119,12 @@ class AgentRenderer:
                 "keep_days": settings.log_keep_days,
             }
         return config
+
+    def _find_data_directory(self) -> str:
+        """A stopped server does not show its directory, so the installed agent keeps the one that it has."""
+        if server := self.facts["server"]:
+            return server.get("data_path", "")
+        return str(self.facts["configs"]["snapshot"].get("data_directory", ""))
 
     def _format_units(self, config: Options, credentials: list[str], directories: list[str]) -> dict[str, str]:
         settings = self.agent.settings
