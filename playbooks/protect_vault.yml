@@ -201,6 +201,7 @@
             directory: "{{ vault_assess_directory | default('.', true) }}"
             cluster_region: "{{ vault_assess_region | default(omit, true) }}"
             seal_region: "{{ vault_assess_seal_region | default(omit, true) }}"
+            rto: "{{ vault_recovery_rto | default(lookup('custodes.security_dr.renamed', 'vault_recovery_rto', default='')) | default(omit, true) }}"
             sites: "{{ __vault_sites | default(omit) }}"
           vars:
             __vault_protect_controller_plan: "{{ __vault_protect_prepared.controller }}"

@@ -33,6 +33,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.no
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import SHORT, VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import collect_free_bytes
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -69,16 +70,12 @@ class ActionModule(Action):
             "stores": [*backup.stores, *escrow],
             "rpo": backup.rpo,
             "timers": self._read_timers(),
-            "free_bytes": self._read_free_bytes(),
+            "free_bytes": collect_free_bytes(self._variables, "__assess_agent"),
         }
 
     @property
     def _is_in_kit(self) -> bool:
         return "vault_kit_url" in self._variables
-
-    @property
-    def _nodes(self) -> list[str]:
-        return [host for group in GROUPS.values() for host in self._variables["groups"].get(group, ())]
 
     def _read(self, name: str) -> Any:
         self._seen[name] = to_plain(self._templar.template(self._variables.get(name)))
@@ -89,18 +86,14 @@ class ActionModule(Action):
 
     def _read_from_nodes(self, name: str) -> dict[str, Any]:
         """Return a variable of each node that has it."""
-        values = {host: read_set(self._variables["hostvars"][host], [name]) for host in self._nodes}
+        hosts = [host for group in GROUPS.values() for host in self._variables["groups"].get(group, ())]
+        values = {host: read_set(self._variables["hostvars"][host], [name]) for host in hosts}
         return {host: found[name] for host, found in values.items() if found}
 
     def _read_timers(self) -> dict[str, str]:
         inspections = self._read_from_nodes("__assess_agent")
         facts = {host: result.get("host", {}) for host, result in inspections.items()}
         return {host: found["timer_problem"] for host, found in facts.items() if "timer_problem" in found}
-
-    def _read_free_bytes(self) -> dict[str, int | None]:
-        inspections = self._read_from_nodes("__assess_agent")
-        measured = {host: result.get("host", {}).get("data_free_bytes") for host, result in inspections.items()}
-        return {host: measured.get(host) for host in self._nodes}
 
     def _find_cluster(self) -> dict[str, Any]:
         given = controller_connection(self._read("vault_assess_vault") or {}, environment=not self._is_in_kit)

@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_assessment_re
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import recall_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_namespace
@@ -26,7 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.su
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered, collect_free_bytes
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
@@ -44,6 +45,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "directory": {"type": "str", "required": True},
     "cluster_region": {"type": "str", "default": ""},
     "seal_region": {"type": "str", "default": ""},
+    "rto": {"type": SECONDS},
     "sites": {"type": "dict", "default": {}},
 }
 
@@ -128,7 +130,10 @@ class ActionModule(Action):
         stores = [*plan.stores, *plan.escrow_stores]
         inventory = [str(source) for source in self._variables["ansible_inventory_sources"] if Path(source).exists()]
         regions = Regions(args["cluster_region"].strip(), args["seal_region"].strip())
-        return assess(connection, login, os.environ, stores, plan.rpo, inventory, self._describe_sites(), regions)
+        sites, free = self._describe_sites(), collect_free_bytes(self._variables, Registered.INSPECTION.value)
+        return assess(
+            connection, login, os.environ, stores, plan.rpo, inventory, sites, regions, free_bytes=free, rto=args["rto"]
+        )
 
     def _describe_sites(self) -> Mapping[str, Any] | None:
         if not (sites := self._args["sites"]):

@@ -48,6 +48,9 @@ options:
     description: As in M(custodes.security_dr.vault_assessment_info).
     type: str
     default: ""
+  rto:
+    description: Recovery time objective, in seconds or as a duration. By default, that of the recovery.
+    type: raw
   sites:
     description: With two sites, the result of M(custodes.security_dr.vault_active_site).
     type: dict

@@ -12,6 +12,8 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+
 
 class Registered(Enum):
     """The variable of each step."""
@@ -28,3 +30,10 @@ class Registered(Enum):
     def read(self, task_vars: Mapping[str, Any], host: str) -> Mapping[str, Any]:
         """Return the result of a host, or {} if the host has not run the step."""
         return task_vars["hostvars"][host].get(self.value) or {}
+
+
+def collect_free_bytes(task_vars: Mapping[str, Any], variable: str) -> dict[str, int | None]:
+    """Return the free disk space of each Vault node, or None. `variable` has the inspection of a host."""
+    nodes = [host for group in GROUPS.values() for host in task_vars["groups"].get(group, ())]
+    inspections = {node: task_vars["hostvars"][node].get(variable) or {} for node in nodes}
+    return {node: result.get("host", {}).get("data_free_bytes") for node, result in inspections.items()}

@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.ov
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.requirements import (
     FREE_SPACE_FACTOR,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import collect_free_bytes
 from lab.situations import read_rules
 from unit.assessment.test_assessment import CLUSTER, DAY, HOUR, MANIFEST, NOW, SNAPSHOT, store
 from unit.assessment.test_stores import own
@@ -106,3 +107,9 @@ def test_the_alerts_have_the_limits_of_the_findings():
     }
     assert {name: math.prod(map(int, THRESHOLD.search(rules[name])[1].split("*"))) for name in limits} == limits
     assert f"> {growth.MAX_LEASE_RATIO} *" in rules["VaultLeasesGrowing"]
+
+
+def test_a_node_that_was_not_inspected_has_unknown_free_space():
+    hostvars = {"a": {"seen": {"host": {"data_free_bytes": 5}}}, "b": {"seen": {"unreachable": True}}, "c": {}}
+    variables = {"groups": {"vault": ["a", "b"], "vault_site_b": ["c"]}, "hostvars": hostvars}
+    assert collect_free_bytes(variables, "seen") == {"a": 5, "b": None, "c": None}

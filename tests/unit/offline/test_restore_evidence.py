@@ -9,6 +9,7 @@ import os
 import shutil
 import time
 from contextlib import nullcontext
+from dataclasses import replace
 from datetime import datetime, timezone
 from types import SimpleNamespace
 
@@ -174,3 +175,10 @@ def test_a_timer_is_overdue_after_two_of_its_own_periods(monkeypatch, calendar, 
     monkeypatch.setenv("TZ", zone)
     second_run = find_overdue_time(run, "test.timer", 0) - ROUND_SECONDS
     assert days * DAY - 60 < second_run - time.time() <= 2 * days * DAY
+
+
+def test_a_node_that_skips_the_test_exports_the_duration_of_the_other_node(hosts, tmp_path):
+    last = read_history(hosts.store)["trials"][-1]
+    add_trial(hosts.store, {**last, "ended_at": time.time(), "seconds": 960})
+    assert restore_test.skip_unless_due(replace(hosts.settings("b"), metrics_file=str(tmp_path / "metrics")))
+    assert "vault_snapshot_last_restored_duration_seconds 960\n" in (tmp_path / "metrics").read_text()

@@ -115,3 +115,14 @@ def test_another_node_proves_the_snapshot_if_one_has_no_sandbox_and_the_summary_
     )
     assert (summary.lines[:2], summary.failures) == (["Proven.", "Wrong shares."], ["Wrong shares."])
     assert "on b: no bubblewrap" in summary.lines[2]
+
+
+@pytest.mark.parametrize(
+    ("is_on_node", "server", "expected"),
+    [(True, {"data_path": "/data"}, "/data"), (True, {}, "/installed"), (False, {"data_path": "/data"}, None)],
+)
+def test_only_an_agent_on_a_node_measures_the_data_directory(is_on_node, server, expected):
+    facts = {**FACTS, "server": server, "configs": {"snapshot": {"data_directory": "/installed"}}}
+    renderer = AgentRenderer(render(vault_snapshot_only_on_leader=is_on_node).agent, "a", facts)
+    job = renderer.build_job("id", "secret", checks_login=False, is_requested=False)
+    assert job["config"].get("data_directory") == expected

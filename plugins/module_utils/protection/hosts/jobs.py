@@ -124,7 +124,7 @@ class AgentRenderer:
         """A stopped server does not show its directory, so the installed agent keeps the one that it has."""
         if server := self.facts["server"]:
             return server.get("data_path", "")
-        return str(self.facts["configs"]["snapshot"].get("data_directory", ""))
+        return str(self.facts["configs"].get("snapshot", {}).get("data_directory", ""))
 
     def _format_units(self, config: Options, credentials: list[str], directories: list[str]) -> dict[str, str]:
         settings = self.agent.settings
