@@ -44,7 +44,7 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         [], [pki.IssuerDeadline("a", "b", "c", 1, 1)], [pki.CrlDeadline("a", "b", 1, True, True, 1)]
     )
     exposition = (
-        snapshot.render("success", {**run_metrics, "product": "OpenBao"}, [("s3", destination_metrics)])
+        snapshot.render("success", {**run_metrics, "leases": {}, "product": "OpenBao"}, [("s3", destination_metrics)])
         + pki_metrics.render(deadlines)
         + log_metrics.render(defaultdict(int), {"s3": defaultdict(int)}, "")
         + detection.render(report, 1.0)
