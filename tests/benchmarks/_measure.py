@@ -201,11 +201,17 @@ def _kill(process: subprocess.Popen[str]) -> None:
 def _track_peak_memory(process: subprocess.Popen[str], peak: list[float]) -> None:
     # ru_maxrss of the child is unsuitable: it includes the memory of the parent at the fork.
     while process.poll() is None:
-        with contextlib.suppress(OSError):
-            for line in Path(f"/proc/{process.pid}/status").read_text().splitlines():
-                if line.startswith("VmHWM"):
-                    peak[0] = max(peak[0], int(line.split()[1]) / 1024)
+        peak[0] = max(peak[0], read_memory(process.pid, "VmHWM"))
         time.sleep(0.02)
+
+
+def read_memory(pid: int | None, field: str) -> float:
+    """Return a field of /proc/PID/status in MiB, or 0 if the process has ended."""
+    with contextlib.suppress(OSError):
+        for line in Path(f"/proc/{pid}/status").read_text().splitlines():
+            if line.startswith(field):
+                return int(line.split()[1]) / 1024
+    return 0.0
 
 
 def note(text: str) -> None:

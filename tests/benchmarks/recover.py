@@ -29,6 +29,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 
 from benchmarks._controller import find_controller
 from benchmarks._measure import BenchmarkError, Cost, Row, failure, main, note, run
@@ -47,6 +48,15 @@ MEAN_ELECTION_SECONDS = 7.5
 TIMEOUT = 900.0
 CANARY_STEP = "Read the canaries on every node"
 SCRIPT = Path(__file__).with_name("recover.sh")
+CONTROLLER = Path(sys.executable).with_name("ansible-playbook")
+WITH_PEAK_MEMORY = """
+import ctypes, resource, subprocess, sys
+die_with_parent = lambda: ctypes.CDLL(None).prctl(1, 9)
+code = subprocess.call(sys.argv[1:], preexec_fn=die_with_parent)
+print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)
+sys.exit(code)
+"""
+"""Run a command, and print the KiB of its largest process. That counts the parent at the fork, so it must be small."""
 
 
 @dataclass(frozen=True)
@@ -56,6 +66,7 @@ class Timing:
     canaries: float
     total: float
     election: float
+    peak_mib: float = 0.0
 
     @property
     def adjusted(self) -> float:
@@ -94,16 +105,19 @@ def reset_cluster(lab: Lab, origin: Origin) -> Path:
     return Path(tempfile.mkdtemp(prefix="run-", dir=lab.directory))
 
 
-def run_playbook(origin: Origin, directory: Path, controller: Path) -> Timing:
+def run_playbook(
+    origin: Origin, directory: Path, controller: Path = CONTROLLER, timeout: float = TIMEOUT, **overrides: Any
+) -> Timing:
     """Recover with the ansible-playbook at `controller`. The record has the time at which it read the canaries."""
-    playbook = origin.playbook(directory, login=origin.seed.recovery)
+    playbook = origin.playbook(directory, login=origin.seed.recovery, **overrides)
     variables, log_file = directory / "variables.json", directory / "output"
     write_private(variables, json.dumps(playbook.variables).encode())
-    command = [str(controller), "-e", f"@{variables}", "-i", str(origin.inventory), playbook.name]
+    command = [sys.executable, "-c", WITH_PEAK_MEMORY, str(controller)]
+    command += ["-e", f"@{variables}", "-i", str(origin.inventory), playbook.name]
     start_time = time.time()
     with log_file.open("wb") as log:
         finished = Run(spawn(command, log, env=playbook.environment, cwd=ROOT), log_file, playbook.directory).finish(
-            TIMEOUT
+            timeout
         )
     total = time.time() - start_time
     if finished.rc != 0:
@@ -114,7 +128,8 @@ def run_playbook(origin: Origin, directory: Path, controller: Path) -> Timing:
     print(*(f"  {step['seconds']:6.1f} s  {step['name']}" for step in steps), sep="\n")
     canary_step = {step["name"]: step for step in steps}[CANARY_STEP]
     end_time = datetime.fromisoformat(canary_step["started_at"]).timestamp() + canary_step["seconds"]
-    return Timing(end_time - start_time, total, read_election_seconds(origin.cluster))
+    peak_mib = int(finished.output.split()[-1]) / 1024
+    return Timing(end_time - start_time, total, read_election_seconds(origin.cluster), peak_mib)
 
 
 def run_script(origin: Origin, directory: Path) -> Timing:
