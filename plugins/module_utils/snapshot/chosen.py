@@ -42,6 +42,23 @@ class Replay(TypedDict):
     base_sha256: str
 
 
+class DroppedLeases(TypedDict):
+    """The logins that a copy of a snapshot lacks.
+
+    Attributes:
+        leases: their number by login path.
+        child_tokens, secret_leases: those that the dropped tokens have created directly. The copy still has them.
+        source_path, source_sha256: the file that has everything.
+    """
+
+    leases: dict[str, int]
+    tokens: int
+    child_tokens: int
+    secret_leases: int
+    source_path: str
+    source_sha256: str
+
+
 class ChosenSnapshot(TypedDict, total=False):
     """The result of vault_snapshot_fetch, vault_raft_snapshot_find or vault_raft_snapshot_info."""
 
@@ -58,6 +75,7 @@ class ChosenSnapshot(TypedDict, total=False):
     tampering: str
     escrow: str
     replay: Replay
+    dropped_leases: DroppedLeases
     log_notes: list[str]
     request: str
     restore_test: RestoreTest | None

@@ -25,6 +25,8 @@ vault_recovery_snapshot_candidates: 3
 # Seal type of the snapshots to consider. "shamir" selects escrow snapshots, which need no KMS. The nodes must use the
 # same seal type.
 vault_recovery_seal: ""
+# Login paths whose leases and tokens are not restored, such as auth/approle/login.
+vault_recovery_drop_leases: []
 
 # Set to true to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
 vault_recovery_allow_other_product: false

@@ -98,6 +98,12 @@ argument_specs:
         description: Whether to replay the archived Raft log without the store's C(log_key). Anyone who can write to the store could have forged it.
         type: bool
         default: false
+      vault_recovery_drop_leases:
+        description: Login paths whose leases and tokens are not restored, such as V(auth/approle/login).
+        type: list
+        elements: str
+        default: []
+        version_added: 1.3.0
       vault_recovery_allow_other_product:
         description: Whether to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
         type: bool

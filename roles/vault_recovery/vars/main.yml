@@ -23,6 +23,7 @@ __vault_recovery_variables:
   snapshot_candidates: "{{ vault_recovery_snapshot_candidates }}"
   seal: "{{ vault_recovery_seal }}"
   accept_unauthenticated_log: "{{ vault_recovery_accept_unauthenticated_log }}"
+  drop_leases: "{{ vault_recovery_drop_leases }}"
   allow_other_product: "{{ vault_recovery_allow_other_product }}"
   allow_audit_removal: "{{ vault_recovery_allow_audit_removal }}"
   transit_url: "{{ vault_recovery_transit_url }}"

@@ -241,7 +241,7 @@ def test_a_resumed_run_keeps_its_choice_until_the_nodes_are_empty(cluster, tmp_p
     cluster.ship()
     cluster.back_up()
     shutil.rmtree(tmp_path / lost)
-    with mock.patch.object(snapshot_choice, "_starts_over", side_effect=[False, True]):
+    with mock.patch.object(snapshot_choice, "starts_over", side_effect=[False, True]):
         assert snapshot_choice.find_snapshot(context).replay == first["replay"]
         assert cluster.has(snapshot_choice.find_snapshot(context), 104)
 

@@ -28,7 +28,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     build_record,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import result_lines
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import Route
+from lab.archives import write_archive
 from lab.pki import Authority
 
 IP, OLD_URL = "198.51.100.1", "http://192.0.2.1:8200"
@@ -244,3 +246,10 @@ def test_the_summary_lists_what_is_left_to_do(start, monkeypatch):
     advance(context)
     record = build_record(context.journal, RunResult("recovered", 60), datetime.now(timezone.utc))
     assert sum("/log/audit.log" in line for line in result_lines(record)) == 1
+
+
+def test_a_wrong_login_path_stops_the_recovery_before_a_host_is_changed(start, tmp_path):
+    context, snapshot = start(answer(), drop_leases=["auth/approle"]), tmp_path / "one.snap"
+    write_archive(snapshot, [("sys/expire/id/auth/approle/login/h1", b"lease")])
+    context.state["chosen"].update(path=str(snapshot), sha256=verify_file(snapshot).sha256)
+    assert "auth/approle/login" in advance(context)

@@ -28,6 +28,8 @@ def read(inventory=INVENTORY, **options):
         ({"inventory": {"groups": {}}}, "vault_recovery_nodes"),
         ({"inventory": {**INVENTORY, "hostvars": {"one": {}}}}, "vault_api_addr"),
         ({"nodes": [URL, ""]}, "vault_recovery_nodes"),
+        ({"drop_leases": "database/creds/login"}, "vault_recovery_drop_leases"),
+        ({"drop_leases": ["auth/approle/login", "auth/token/create"]}, "vault_recovery_drop_leases"),
         ({"nodes": "vault-1"}, "vault_recovery_nodes"),
         ({"canaries": "kv/a,kv/b"}, "vault_recovery_canaries"),
         ({"nodes": [f"https://user:{SECRET}@vault-1:8200"]}, "vault-1:8200"),
@@ -78,3 +80,12 @@ def test_drill_drops_the_options_that_point_to_production():
     settings = read(nodes=[URL], confirm="prod", metrics_file="/m.prom", resolve={"a": "b"}, drill=drill)
     assert (settings.nodes, settings.confirm, settings.metrics_file, settings.resolve) == ([], "", "", {})
     assert ([host.url for host in settings.hosts], settings.directory) == ([OTHER], "/drill")
+
+
+def test_only_a_recovery_drops_leases():
+    settings = read(drop_leases="/auth/approle/login/")
+    sites = [Host("one", URL, site="a"), Host("dr", OTHER, site="b")]
+
+    assert settings.drop_leases == ["auth/approle/login"]
+    assert settings.for_drill([], "/drill", "", 1).drop_leases == []
+    assert settings.for_failover(sites, {"to": "b", "directory": "/work"}).drop_leases == []

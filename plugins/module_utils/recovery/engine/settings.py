@@ -89,6 +89,7 @@ class Settings:
     snapshot_candidates: int = CANDIDATES
     seal: str = ""
     accept_unauthenticated_log: bool = False
+    drop_leases: list[str] = field(default_factory=list)
     allow_other_product: bool = False
     allow_audit_removal: bool = False
     transit_url: str | None = None
@@ -234,6 +235,7 @@ class Settings:
             tls_server_name="",
             resolve={},
             confirm="",
+            drop_leases=[],
             metrics_file="",
             origin_isolated=True,
             redundancy_timeout=1,
@@ -265,6 +267,7 @@ class Settings:
             production=members,
             nodes=[],
             snapshot=self.snapshot or LATEST,
+            drop_leases=[],
             confirm="",
             auth=self.auth if self.login else {**self.auth, "auth_method": "token"},
         )
@@ -321,6 +324,12 @@ class Settings:
                 f"vault_recovery_auth has unknown options: {names or 'a name without a value'}. Valid options are "
                 f"{', '.join(AUTH_OPTIONS)}."
             )
+        if others := [path for path in self.drop_leases if not re.match(r"auth/(?!token(/|$))", path)]:
+            yield (
+                "vault_recovery_drop_leases takes only login paths of the root namespace, such as auth/approle/login, "
+                f"and not {', '.join(map(repr, others))}. Revoke other leases instead: without its lease, a database "
+                "account would stay permanently."
+            )
         if kinds := ", ".join(sorted(set(self.accepted_risks) - set(STOPPING_RISKS))):
             yield f"vault_recovery_accept_risks has unknown kinds: {kinds}. Use {', '.join(STOPPING_RISKS)}."
 
@@ -357,7 +366,7 @@ def normalize_lists(options: Mapping[str, Any]) -> dict[str, Any]:
         nodes = [text] if "@" in text else text.replace(",", " ").split()
     if isinstance(nodes, list):
         lists["nodes"] = [normalize_address(str(url or "")) for url in nodes]
-    for name in ("canaries", "dynamic_canaries"):
+    for name in ("canaries", "dynamic_canaries", "drop_leases"):
         if isinstance(path := options.get(name), str):
             if "," in path or path.startswith("["):
                 raise RecoveryError(
@@ -365,6 +374,8 @@ def normalize_lists(options: Mapping[str, Any]) -> dict[str, Any]:
                     "comma. -e NAME=VALUE always sets a string, so use a variables file or JSON. Nothing was changed."
                 )
             lists[name] = [path] if path else []
+    if isinstance(paths := lists.get("drop_leases", options.get("drop_leases")), list):
+        lists["drop_leases"] = [str(path).strip("/ ") for path in paths]
     return {**options, **lists}
 
 

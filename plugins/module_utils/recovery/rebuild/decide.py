@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from ..common.prompts import lacks_key_shares
 from ..engine.context import Context
 from ..engine.step import BaseStep, skip_passed
+from ..restore import lease_steps
 from ..restore.decide import RESTORE
 from ..restore.progress import RestoreRun
 from ..restore.steps import Step as RestoreStep
@@ -74,6 +75,8 @@ def _build(context: Context, *changes: Step) -> Iterator[Step]:
         yield Step.ASK_SHARES_EARLY
     if restore.has_escrow:
         yield Step.COMBINE_EARLY
+    if lease_steps.is_needed(context.state, context.settings):
+        yield Step.DROP_LEASES_EARLY
     yield Step.CHECK_RISKS_EARLY
     if restore.lease_refusal:
         yield Step.ASK_LEASES_EARLY

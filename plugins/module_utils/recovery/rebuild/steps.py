@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..common import end_steps, prompts
 from ..engine.step import BaseStep, Interview, OnHosts, Work
-from ..restore import escrow_steps, preflight_steps, succession
+from ..restore import escrow_steps, lease_steps, preflight_steps, succession
 from . import certificate_steps, host_steps, namespace_steps, plan_steps, questions, takeover_steps
 
 
@@ -24,6 +24,7 @@ class Step(BaseStep):
     ASK_SERVER_SECRETS = Work(2, plan_steps.check_secrets, Interview(questions.list_for_secrets))
     ASK_SHARES_EARLY = Work(2, need=prompts.KEY_SHARES._replace(task="ask_key_shares"))
     COMBINE_EARLY = Work(2, escrow_steps.combine)
+    DROP_LEASES_EARLY = Work(2, lease_steps.drop)
     CHECK_RISKS_EARLY = Work(2, plan_steps.check_risks)
     ASK_LEASES_EARLY = Work(2, preflight_steps.check_lease_answer, prompts.LEASES._replace(task="ask_leases"))
     END_WITH_PLAN = Work(2, end_steps.discard)

@@ -116,6 +116,8 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["snapshot"]["replay"] = replay
     if log_notes := snapshot.get("log_notes"):
         record["snapshot"]["log_notes"] = log_notes
+    if dropped := snapshot.get("dropped_leases"):
+        record["snapshot"]["dropped_leases"] = dropped
     if backups := data.get("backups"):
         record["backups"] = backups
     if failover:
@@ -160,6 +162,12 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
             "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
             "KMS, follow the runbook vault-kms-lost.md. Delete the folder downloads beside the record, because the "
             "shares unseal the snapshot in it."
+        )
+    if (journal.get("snapshot") or {}).get("dropped_leases"):
+        node_problems.append(
+            "When the clients have logged in again, run 'vault write -f auth/token/tidy'. It removes the accessors of "
+            "the tokens that were left out, and revokes their dynamic secrets. The backups can take that for a loss of "
+            "data, so then run 'custodes snapshot --once --accept-flagged' on the leader."
         )
     node_problems += journal.get("rebuild", {}).get("actions", ())
     node_problems += journal.get("rebuild", {}).get("todo", ())

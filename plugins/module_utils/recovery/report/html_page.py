@@ -22,6 +22,7 @@ from .record import RECOVERED, REDUNDANCY_STEP, CanaryRead, RecoveryRecord, Step
 from .summary import (
     advise,
     describe_backups,
+    describe_dropped,
     describe_loss,
     get_kind,
     get_objective,
@@ -208,6 +209,7 @@ def _build_snapshot_rows(record: RecoveryRecord, manifest: Manifest) -> list[tup
         ("Taken at", _format_time(snapshot["taken_at"]) if snapshot["taken_at"] else None),
         ("Recovered to", _format_time(snapshot["replay"]["recovered_to"]) if "replay" in snapshot else None),
         *(("Archived log", note) for note in snapshot.get("log_notes", ())),
+        *describe_dropped(snapshot),
         ("Taken by", f"{taken_by.get('user')} on {taken_by.get('host')}" if isinstance(taken_by, dict) else None),
         ("Cluster", manifest.get("cluster_name")),
         ("Server version", manifest.get("vault_version")),

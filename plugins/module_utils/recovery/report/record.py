@@ -11,7 +11,7 @@ from typing import Any, TypedDict, cast
 from ...base.files import damaged_file_error, read_json
 from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types
-from ...snapshot.chosen import Replay, RestoreTest
+from ...snapshot.chosen import DroppedLeases, Replay, RestoreTest
 from ...snapshot.manifest import Manifest
 from ..engine.facts import Backups, PostcheckResult
 
@@ -24,12 +24,13 @@ REDUNDANCY_STEP = "Tolerates the loss of a node"
 COMMAND_STEP = "Move the clients"
 
 
-class _ArchivedLog(TypedDict, total=False):
+class _Changes(TypedDict, total=False):
     replay: Replay
     log_notes: list[str]
+    dropped_leases: DroppedLeases
 
 
-class RecordedSnapshot(_ArchivedLog):
+class RecordedSnapshot(_Changes):
     """The snapshot of a recovery. Every field is None if no snapshot was chosen."""
 
     path: str | None

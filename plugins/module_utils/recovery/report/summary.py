@@ -43,6 +43,21 @@ def name_data(snapshot: Mapping[str, Any]) -> str:
     return "replayed state" if snapshot.get("replay") else "snapshot"
 
 
+def describe_dropped(snapshot: Mapping[str, Any]) -> list[tuple[str, str]]:
+    """Return the rows about the logins that a chosen or a recorded snapshot lacks."""
+    dropped = snapshot.get("dropped_leases")
+    if not dropped:
+        return []
+    leases = ", ".join(f"{count} at {path}" for path, count in dropped["leases"].items())
+    children, secrets = dropped["child_tokens"], dropped["secret_leases"]
+    return [
+        ("Leases left out", leases),
+        ("Tokens left out", f"{dropped['tokens']}. They and their batch tokens are invalid. New logins work."),
+        ("Their child tokens", f"{children}. They stay valid and renewable without a parent, and keep their leases."),
+        ("Their dynamic secrets", f"{secrets}. Their expiry, auth/token/tidy or sys/leases/tidy revokes them."),
+    ]
+
+
 def name_rpo(record: RecoveryRecord) -> str:
     """Return the label of ``rpo_seconds``."""
     return "Lost time (RPO)" if "replay" in record["snapshot"] else "Age of the snapshot (RPO)"
@@ -181,6 +196,7 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
         if replay := snapshot.get("replay"):
             rows.append(("Recovered to", replay["recovered_to"]))
         rows += [("Archived log", note) for note in snapshot.get("log_notes", ())]
+        rows += describe_dropped(snapshot)
         rows.append((name_rpo(record), _format_measurement(record, "rpo")))
     # During most of a planned change, the old site serves the clients.
     time_name = "Duration of the change, mostly without an outage" if is_lossless(record) else "Recovery time (RTO)"

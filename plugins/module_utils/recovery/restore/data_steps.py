@@ -204,6 +204,9 @@ def _upload(
         if context.settings.accept_unauthenticated_log and (chosen.get("manifest") or {}).get("replayed_to"):
             check_seal(leader, Path(chosen["path"]), chosen["sha256"], _UPLOAD_SECONDS, only_key=True)
             return send(force=True), True
+        if dropped := chosen.get("dropped_leases"):
+            check_seal(leader, Path(dropped["source_path"]), dropped["source_sha256"], _UPLOAD_SECONDS)
+            return send(force=True), False
         return send(force=False), False
 
     if context.run.is_shamir:

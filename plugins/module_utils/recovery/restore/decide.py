@@ -20,6 +20,7 @@ from ..engine.journal import Journal
 from ..engine.run import Failure
 from ..engine.settings import Settings, needs_age_key
 from ..engine.step import BaseStep, Procedure, skip_passed
+from . import lease_steps
 from .nodes import awaits_pods, can_set_aside, nodes_to_start, nodes_to_stop, restart_reason
 from .plan import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY
 from .progress import HungNodes, LockedOutNodes, NeedsRestart, Restart, RestoreRun
@@ -73,6 +74,8 @@ def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterat
     if progress.is_half_initialized and can_set_aside(journal, run.nodes[:1]) and not run.check_mode:
         yield Step.SET_ASIDE_FIRST
     yield from _replace_lost_seal(journal, settings)
+    if lease_steps.is_needed(journal.state, settings):
+        yield Step.DROP_LEASES
     if progress.lacks_login:
         yield Step.ASK_LOGIN
     yield Step.PLAN

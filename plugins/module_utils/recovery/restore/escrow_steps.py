@@ -69,7 +69,7 @@ def choose_escrow(context: Context) -> None:
     """Look for an escrow snapshot, and keep the number of key shares that it needs."""
     candidates = _list_candidates(context)
     if not candidates:
-        labels = [open_store(options).label for options in _list_escrow_stores(context)]
+        labels = [open_store(options).label for options in list_escrow_stores(context)]
         context.warn(f"The nodes have no seal, and no escrow snapshot of this cluster is in {', '.join(labels)}.")
         return
     context.journal.get(RestoreRun).has_escrow = True
@@ -83,7 +83,7 @@ def choose_escrow(context: Context) -> None:
     context.say(context.clean(lines))
 
 
-def _list_escrow_stores(context: Context) -> list[dict[str, Any]]:
+def list_escrow_stores(context: Context) -> list[dict[str, Any]]:
     settings = context.settings
     stores = settings.stores
     if not settings.from_store:
@@ -95,7 +95,7 @@ def _list_escrow_stores(context: Context) -> list[dict[str, Any]]:
 
 
 def _list_candidates(context: Context) -> list[Candidate]:
-    stores = [open_store(options) for options in _list_escrow_stores(context)]
+    stores = [open_store(options) for options in list_escrow_stores(context)]
     return list_candidates(stores, context.state["chosen"], context.warn)
 
 

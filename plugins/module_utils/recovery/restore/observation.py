@@ -264,6 +264,13 @@ def _is_loading(node: NodeHealth) -> bool:
 
 def _build_refusal(inputs: PlanInputs, decision: Plan) -> RecoveryError:
     message = "Cannot recover this cluster:\n- " + "\n- ".join(decision.problems)
+    has_silent_node = not all(node["reachable"] for node in inputs.nodes)
+    has_stuck_node = not all(node["serving"] for node in inputs.initialized_nodes)
+    if "dropped_leases" in inputs.snapshot and (has_silent_node or has_stuck_node):
+        message += (
+            "\nIf the nodes cannot serve with their leases, stop Vault on every node, move each node's data aside, "
+            "start Vault, and run the playbook again. Keep that data, because it has the newest writes."
+        )
     error = RecoveryError(name_product(message, decision.product))
     lacks_raft = bool(find_storage_problems(inputs.nodes))
     return error.with_code(Code.NOT_RAFT if lacks_raft else None)

@@ -40,7 +40,9 @@ def find_snapshot(context: Context) -> FetchResult:
 def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
     """Return the description for the journal. An archive grows, so a later run needs the request to recognize it."""
     chosen = found.to_dict()
-    if found.replay or found.log_notes:
+    # The restored cluster may store a newer snapshot, which has no leases to drop.
+    may_lose_flood = context.settings.drop_leases and context.settings.request.kind is not Kind.FILE
+    if found.replay or found.log_notes or may_lose_flood:
         chosen["request"] = context.settings.snapshot
     return chosen
 
@@ -51,10 +53,10 @@ def _get_first_choice(context: Context) -> ChosenSnapshot:
     if "request" not in sent or settings.snapshot not in (sent["request"], context.state.get("taken_over_from")):
         return {}
     wants_more = settings.accept_unauthenticated_log and any(ACCEPT_VARIABLE in x for x in sent.get("log_notes", ()))
-    return {} if wants_more or _starts_over(context) else sent
+    return {} if wants_more or starts_over(context) else sent
 
 
-def _starts_over(context: Context) -> bool:
+def starts_over(context: Context) -> bool:
     """Return whether the nodes have lost that restore. An interrupted restart also leaves them all unreachable."""
     nodes = read_cluster(context.pollers(context.nodes)).nodes
     if any(node.initialized for node in nodes):
@@ -109,12 +111,23 @@ def _open_directory(context: Context) -> Store:
 def replay_while_opened(context: Context, found: FetchResult, opens: Opens) -> FetchResult:
     """Return this very snapshot with its log, up to the requested time or to a root key that the operator lacks."""
     settings = context.settings
-    if settings.request.kind is Kind.DIRECTORY:
-        stores, name = [_open_directory(context)], LATEST
-    else:
-        stores, name = [open_store(store) for store in settings.stores], settings.snapshot
+    name = LATEST if settings.request.kind is Kind.DIRECTORY else settings.snapshot
     alone = replace(found, alternatives=[], rejected=[])
-    return roll_forward(alone, stores, replace(_make_goal(context, name, {}), opens=opens))
+    return roll_forward(alone, open_stores(context), replace(_make_goal(context, name, {}), opens=opens))
+
+
+def repeat_replay(context: Context, found: FetchResult, directory: Path) -> FetchResult:
+    """Return the chosen snapshot with as much log as was chosen. Even check mode writes it to the directory."""
+    chosen = context.state["chosen"]
+    goal = replace(_make_goal(context, chosen["name"], chosen), directory=directory, check=False)
+    return roll_forward(found, open_stores(context), goal)
+
+
+def open_stores(context: Context) -> list[Store]:
+    """Return the stores, or the directory that takes their place."""
+    if context.settings.request.kind is Kind.DIRECTORY:
+        return [_open_directory(context)]
+    return [open_store(store) for store in context.settings.stores]
 
 
 def _make_goal(context: Context, name: str, first: ChosenSnapshot) -> Goal:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..common import backup_steps, canary_steps, end_steps, prompts
 from ..engine.step import BaseStep, OnHosts, Prompt, Work
-from . import data_steps, escrow_steps, host_steps, pod_steps, preflight_steps, succession, verify_steps
+from . import data_steps, escrow_steps, host_steps, lease_steps, pod_steps, preflight_steps, succession, verify_steps
 
 TITLES = {
     1: "Choose the snapshot",
@@ -47,6 +47,7 @@ class Step(BaseStep):
     FIND_ESCROW = Work(2, escrow_steps.find_escrow)
     ASK_RECOVERY_SHARES = Work(2, need=prompts.KEY_SHARES)
     COMBINE = Work(2, escrow_steps.combine)
+    DROP_LEASES = Work(2, lease_steps.drop)
     ASK_LOGIN = Work(2, need=Prompt(lambda settings: settings.typed_login))
     PLAN = Work(2, preflight_steps.plan)
     ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)

@@ -1,0 +1,3 @@
+---
+minor_changes:
+  - recover_vault - ``vault_recovery_drop_leases`` recovers a cluster without the leases and tokens of some login paths.
