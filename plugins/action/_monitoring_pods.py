@@ -31,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import ask_to_apply
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_objects import Object
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest, write_file
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
@@ -110,8 +111,8 @@ class ActionModule(Action):
             Access(*addresses, context, pods=self._servers),
             manifest=Path(settings["manifest"]),
             ignore=split_list(settings["ignore"]),
-            vault_ca=read_certificates(controller_path(_get_vault_variable("CACERT")), "VAULT_CACERT"),
-            vault_server_name=_get_vault_variable("TLS_SERVER_NAME"),
+            vault_ca=read_certificates(controller_path(read_option(os.environ, "ca_cert") or ""), "VAULT_CACERT"),
+            vault_server_name=read_option(os.environ, "tls_server_name") or "",
             customize=self._customize,
             write=self._write,
             confirm=partial(self._confirm, "the configuration of the alerts"),
@@ -155,7 +156,3 @@ class ActionModule(Action):
             note = " (check mode has written no file)" if self._task.check_mode else ""
             lines = [f"LEFT TO DO{note}", *(f"  {number}. {step}" for number, step in enumerate(steps, 1))]
             Display().display("\n".join(lines), color="yellow")
-
-
-def _get_vault_variable(suffix: str) -> str:
-    return os.environ.get(f"BAO_{suffix}") or os.environ.get(f"VAULT_{suffix}") or ""
