@@ -143,7 +143,14 @@ argument_specs:
         default: ""
         version_added: 1.3.0
       fluent_bit_manifest:
-        description: Path on the controller where the role writes the configuration as a ConfigMap. If this option is set, no host is changed.
+        description:
+          - Path on the controller where the role writes the configuration as a ConfigMap. If this option is set, no host is changed.
+          - >-
+            Without O(fluent_bit_kubernetes), you provide the DaemonSet. It must mount the ConfigMap, each C(ca_file) and C(/var/log), and start
+            Fluent Bit with C(fluent-bit.yaml), or C(fluent-bit.conf) for the classic format. It must set the variables of the tokens, and C(NODE_NAME).
+          - >-
+            That DaemonSet also needs directories of the node at O(fluent_bit_storage_directory) and O(fluent_bit_local_directory).
+            Create both with mode 0700, because they hold every log line. Restart it after each change.
         type: str
         default: ""
       fluent_bit_manifest_apply:
