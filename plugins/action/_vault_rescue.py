@@ -20,12 +20,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.program import provide_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, recall_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import find_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue import check_destination, rescue
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_node import download_state, start_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_program import provide_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import find_obstacle
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import RECORD
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace

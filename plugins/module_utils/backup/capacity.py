@@ -8,10 +8,8 @@ from __future__ import annotations
 import shutil
 from collections import Counter
 from collections.abc import Mapping
-from typing import cast
 
 from ..base.untrusted import sanitize
-from ..snapshot.manifest import Manifest
 from ..snapshot.passport import OTHER, get_passport
 
 MAX_LEASE_PATHS = 20
@@ -29,11 +27,6 @@ def limit_paths(leases: Mapping[str, int]) -> dict[str, int]:
     named = Counter({path: count for path, count in leases.items() if path != OTHER})
     largest = dict(named.most_common(MAX_LEASE_PATHS))
     return {**largest, OTHER: sum(leases.values()) - sum(largest.values())}
-
-
-def add_state_size(manifest: Manifest, size: int) -> Manifest:
-    """Return the manifest with the bytes of the uncompressed database."""
-    return cast("Manifest", {**manifest, "state_size": size})
 
 
 def read_state_size(manifest: Mapping[str, object]) -> int | None:

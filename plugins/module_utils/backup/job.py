@@ -44,7 +44,7 @@ from ..vault.login_refusals import explaining_denials
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
 from . import metrics, pki_metrics, server_files, take
-from .capacity import add_state_size, read_free_bytes
+from .capacity import read_free_bytes
 from .dependencies import read_dependencies
 from .download import Source
 from .escrow_check import check_escrow
@@ -453,7 +453,7 @@ class _Run:
         ]
         origin = replace(origin, dependencies=dependencies, site=self.claim[0], site_generation=self.claim[1])
         manifest = build_manifest(name, info, origin, taken_at)
-        manifest = add_state_size(manifest, info.state_size)
+        manifest["state_size"] = info.state_size
         self.line = self._trace(identify(manifest))
         self._record_line(manifest)
         manifest["flagged"] = self._get_flag_reason(info, origin)

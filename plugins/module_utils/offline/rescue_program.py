@@ -16,12 +16,12 @@ from ..backup import server_files
 from ..base.errors import RecoveryError, RestoredNodeError, StoreError
 from ..base.paths import open_for_reading
 from ..base.programs import find_installed
+from ..kit.servers import SavedServers
 from ..node.saved_server import get_program_entry
-from ..offline.node import choose_binary
-from ..offline.node_options import NodeOptions
 from ..recovery.rebuild.program import find_program_problem, read_binary
 from ..snapshot.manifest import Manifest
-from .servers import SavedServers
+from .node import choose_binary
+from .node_options import NodeOptions
 
 
 def provide_program(
