@@ -297,7 +297,7 @@ def take_snapshot(cluster: VaultCluster, directory: Path, *, manifest: bool = Tr
     """Save a snapshot to `directory` with the root token. Return the file, named after the cluster and the time."""
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     leader, now = cluster.leader(), datetime.now(timezone.utc)
-    response = leader.request("GET", "sys/storage/raft/snapshot", token=cluster.root_token, timeout=60)
+    response = leader.request("GET", "sys/storage/raft/snapshot", token=cluster.root_token, timeout=600)
     if not response.ok:
         raise LabError(f"{leader.address} returned no snapshot: {response.status_code} {response.text[:300]}")
     file = directory / f"{cluster.name}-{now:%Y%m%dT%H%M%SZ}.snap"

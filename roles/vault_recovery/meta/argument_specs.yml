@@ -174,7 +174,7 @@ argument_specs:
         type: raw
         default: 93600
       vault_recovery_wait_timeout:
-        description: Timeout in seconds for each wait for the nodes. Also accepts a duration, such as V(15m).
+        description: Timeout in seconds for each wait for the nodes, plus 1 for each 8 MB that they load. Also accepts a duration, such as V(15m).
         type: raw
         default: 120
       vault_recovery_redundancy_timeout:

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultApiError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import PROOF, RESTORE, make_trial
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import canary_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import canary_steps, join_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import context as context_module
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
@@ -254,3 +254,13 @@ def test_the_restore_goes_to_the_leader_of_the_plan(start, leader, expected):
     context = start(nodes=[URL, "https://b"])
     context.journal.put(RestoreRun(plan=RestorePlan(leader=leader)))
     assert restore._get_leader(context) == expected
+
+
+@pytest.mark.parametrize(("size", "seconds"), [(50_000, 120), (8 * 10**9, 1120)])
+def test_the_nodes_get_more_time_to_receive_a_large_snapshot(start, monkeypatch, size, seconds):
+    context, wait_for = start(), Mock(return_value=Mock(nodes=[]))
+    context.save({"chosen": {**CHOSEN, "state_size": size}})
+    monkeypatch.setattr(join_steps, "wait_for", wait_for)
+    monkeypatch.setattr(join_steps, "join_empty_nodes", Mock(return_value=[]))
+    join_steps.join_nodes(context, context.nodes)
+    assert wait_for.call_args.args[1:3] == ("serving", seconds)

@@ -33,7 +33,7 @@ def join_nodes(context: Context, urls: Sequence[str], on_hang: OnHang = lambda _
     else:
         for problem in join_empty_nodes(first, others, timeout):
             context.warn(problem)
-    cluster = wait_for(nodes, "serving", timeout, 0.1)
+    cluster = wait_for(nodes, "serving", timeout + context.load_seconds, 0.1)
     # A sealed node reports no cluster ID. Without a manifest, a later run recognizes the cluster by this entry.
     cluster_id = next((node.cluster_id for node in cluster.nodes if node.cluster_id), None)
     name = "Unseal every node" if context.run.is_shamir else "Wait for every node"
@@ -77,9 +77,8 @@ def unseal_members(context: Context, urls: Iterable[str]) -> None:
 def unseal_node(context: Context, url: str, leader: str | None) -> None:
     """Unseal a node. If it is empty, it first joins `leader`."""
     settings = context.settings
-    status = join_and_unseal(
-        context.client(url), leader, settings.shares, settings.wait_timeout, context.warn, reset=True
-    )
+    timeout = settings.wait_timeout + context.load_seconds
+    status = join_and_unseal(context.client(url), leader, settings.shares, timeout, context.warn, reset=True)
     # A node that has enough key shares stays sealed for a moment while it joins.
     if status.get("sealed") and status.get("progress"):
         raise RecoveryError(

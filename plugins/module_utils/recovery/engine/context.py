@@ -41,6 +41,8 @@ _SECRET_OPTIONS = (
 )
 """Options of the login and of the stores."""
 
+_SLOW_BYTES_PER_SECOND = 8_000_000
+
 
 class Node(NamedTuple):
     """The answer of a node's sys/health. A node that does not respond is neither `up` nor `empty`."""
@@ -147,6 +149,12 @@ class Context:
     def directory(self) -> Path:
         """The directory of the recovery."""
         return self.journal.directory
+
+    @property
+    def load_seconds(self) -> int:
+        """The time to add to a wait during which a node receives or loads the chosen snapshot."""
+        chosen = self.state.get("chosen") or ChosenSnapshot()
+        return chosen.get("state_size", 0) // _SLOW_BYTES_PER_SECOND
 
     @cached_property
     def statefulset(self) -> StatefulSet:

@@ -169,7 +169,7 @@ def restore(context: Context) -> None:
                 context.record("The restore did not start", {"restore": None, "snapshot": None})
             raise
         progress.has_sealed = result.sealed
-        waited, problem = upload.wait_for_nodes(nodes, result, timeout)
+        waited, problem = upload.wait_for_nodes(nodes, result, timeout + context.load_seconds)
         context.record(
             "Restore the snapshot",
             {"restore": "done", "restored_cluster_id": context.clean(result.cluster_id)},
@@ -189,7 +189,7 @@ def _upload(
         leader,
         Path(chosen["path"]),
         upload_timeout=_UPLOAD_SECONDS,
-        reload_timeout=_RELOAD_SECONDS,
+        reload_timeout=_RELOAD_SECONDS + context.load_seconds,
         cluster_id=cluster_id,
         nodes=nodes,
         check=partial(check_lock, context.run.lock),

@@ -121,7 +121,7 @@ def _join_with_shares(context: Context, url: str, leader: str) -> None:
         _note_checked(context, url)
         time.sleep(get_join_pause(context, len(context.nodes) - 1))
     unseal_node(context, url, None if url == leader else leader)
-    wait_for(context.pollers([url]), "unsealed", context.settings.wait_timeout)
+    wait_for(context.pollers([url]), "unsealed", context.settings.wait_timeout + context.load_seconds)
 
 
 def _has_own_data(context: Context, url: str, leader: str) -> bool:
@@ -150,7 +150,7 @@ def _join_with_seal(context: Context, url: str, leader: str) -> None:
 
 def _wait_for_cluster_id(context: Context, url: str) -> str:
     (node,) = context.pollers([url])
-    timeout = context.settings.wait_timeout
+    timeout = context.settings.wait_timeout + context.load_seconds
     deadline = time.monotonic() + timeout
     while True:
         health = read_health(node)
