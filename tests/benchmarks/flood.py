@@ -20,7 +20,7 @@ from http.client import HTTPSConnection
 from ssl import create_default_context
 
 from benchmarks._measure import BenchmarkError, Row, main, note, read_memory, vault_version
-from benchmarks.recover import reset_cluster, run_playbook
+from benchmarks.recover import allow_long_uploads, reset_cluster, run_playbook
 from lab import Lab
 from lab.playbook import Origin, make_origin, take_snapshot
 from lab.processes import wait_for
@@ -50,6 +50,7 @@ def flood(lab: Lab, logins: int) -> Origin:
     snapshot = take_snapshot(cluster, lab.directory / "flooded")
     cluster.destroy()
     target = lab.cluster("target")
+    allow_long_uploads(target)
     return replace(origin, snapshot=snapshot, cluster=target, inventory=lab.inventory(target))
 
 

@@ -17,13 +17,12 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from benchmarks._measure import BenchmarkError, Row, main, note, run, vault_version
-from benchmarks.recover import reset_cluster, run_playbook
+from benchmarks.recover import allow_long_uploads, reset_cluster, run_playbook
 from lab import Lab
 from lab.pki import write_private
-from lab.playbook import ROOT, Origin, make_origin
+from lab.playbook import Origin, make_origin
 from lab.restored import create_login, node_options
 from lab.seed import fill
 
@@ -36,11 +35,10 @@ RSS_GOAL = 150.0
 def start_origin(lab: Lab) -> Origin:
     """Start three nodes with the default election timeout, because the lab's is too short for this load."""
     origin = make_origin(lab, database=False, wait_voters=True, stabilization="10s")
-    defaults = yaml.safe_load((ROOT / "roles/vault_server/defaults/main.yml").read_text())
+    allow_long_uploads(origin.cluster)
     for node in origin.cluster.nodes:
         config = json.loads(node.config_file.read_text())
         del config["storage"]["raft"]["performance_multiplier"]
-        config["listener"]["tcp"]["http_read_timeout"] = defaults["vault_server_http_read_timeout"]
         node.config_file.write_text(json.dumps(config))
     origin.cluster.restart()
     return origin

@@ -31,6 +31,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+import yaml
 from benchmarks._controller import find_controller
 from benchmarks._measure import BenchmarkError, Cost, Row, failure, main, note, run
 from compat.__main__ import SERVERS
@@ -94,6 +95,15 @@ def parse_election_seconds(logs: Iterable[str]) -> float:
         if initialized and len(times) == 2:
             return (times[1] - times[0]).total_seconds()
     raise BenchmarkError("No server has logged exactly one election before its initialization.")
+
+
+def allow_long_uploads(cluster: VaultCluster) -> None:
+    """Give the nodes the http_read_timeout of the role vault_server, for their next start."""
+    defaults = yaml.safe_load((ROOT / "roles/vault_server/defaults/main.yml").read_text())
+    for node in cluster.nodes:
+        config = json.loads(node.config_file.read_text())
+        config["listener"]["tcp"]["http_read_timeout"] = defaults["vault_server_http_read_timeout"]
+        node.config_file.write_text(json.dumps(config))
 
 
 def reset_cluster(lab: Lab, origin: Origin) -> Path:

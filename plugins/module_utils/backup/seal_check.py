@@ -16,7 +16,7 @@ import io
 import tarfile
 from pathlib import Path
 
-from ..base.errors import CustodesError, RecoveryError, VaultApiError
+from ..base.errors import CustodesError, RecoveryError, VaultApiError, VaultUnreachableError
 from ..snapshot.archive import SUMS
 from ..vault.client import VaultClient
 from ..vault.health import read_health
@@ -65,6 +65,13 @@ def check_seal(leader: VaultClient, path: Path, sha256: str, timeout: float, *, 
         if _MISSING_FILE in answer or (only_key and "hash check failed" in answer):
             return
         raise mark_unchanged(explain_refusal(error, read_health(leader))) from error
+    except VaultUnreachableError as error:
+        message = (
+            f"Cannot check {path.name} ({len(file) / 1e6:.0f} MB) with the seal: {error} Nothing was restored. Vault "
+            "aborts an upload that takes longer than the listener's http_read_timeout, by default 30 s. If this one "
+            "took that long, increase the timeout and restart Vault."
+        )
+        raise mark_unchanged(type(error)(message).with_code(error.cause)) from error
     except CustodesError as error:
         mark_unchanged(error)
         raise

@@ -48,7 +48,7 @@ class DroppedLeases(TypedDict):
     Attributes:
         leases: their number by login path.
         child_tokens, secret_leases: those that the dropped tokens have created directly. The copy still has them.
-        source_path, source_sha256: the file that has everything.
+        source_path, source_sha256, source_size: the file that has everything.
     """
 
     leases: dict[str, int]
@@ -57,6 +57,7 @@ class DroppedLeases(TypedDict):
     secret_leases: int
     source_path: str
     source_sha256: str
+    source_size: int
 
 
 class ChosenSnapshot(TypedDict, total=False):

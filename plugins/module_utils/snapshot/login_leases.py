@@ -69,6 +69,7 @@ def drop_leases(source: Path, sha256: str, paths: Sequence[str], dest: Path) -> 
         "secret_leases": selection.secret_leases,
         "source_path": str(source),
         "source_sha256": sha256,
+        "source_size": source.stat().st_size,
     }
 
 

@@ -8,9 +8,11 @@ from __future__ import annotations
 from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import SNAPSHOT_API
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup.seal_check import check_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import (
     RestoreResult,
     inspect_target,
@@ -207,6 +209,12 @@ class TestUpload:
         with pytest.raises(VaultUnreachableError, match=r"unknown whether the snapshot was restored.*timeout is 9s"):
             send(cluster, path, clock)
         assert len(cluster.sent("POST", FORCE_API)) == 1
+
+    def test_an_aborted_seal_check_names_the_timeout(self, path: Path) -> None:
+        leader = Mock(upload=Mock(side_effect=VaultUnreachableError("EOF")))
+        with pytest.raises(VaultUnreachableError, match="http_read_timeout") as caught:
+            check_seal(leader, path, "", 1)
+        assert caught.value.fields["cluster_unchanged"]
 
     def test_error_for_another_seal_suggests_force(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
         message = "could not verify hash file, use the snapshot-force API to bypass this check"

@@ -83,6 +83,9 @@ def describe_log(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]:
 def _describe_upload(snapshot: ChosenSnapshot) -> Iterator[str]:
     manifest = snapshot.get("manifest") or {}
     size = snapshot.get("size") or manifest.get("size") or 0
+    if "dropped_leases" in snapshot and get_passport(snapshot)["seal_type"] != "shamir":
+        # The seal checks the snapshot that still has the leases.
+        size = snapshot["dropped_leases"]["source_size"]
     megabytes = size / 1e6
     if megabytes > READ_TIMEOUT:
         yield (
