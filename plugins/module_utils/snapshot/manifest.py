@@ -87,6 +87,7 @@ class Manifest(TypedDict, total=False):
     follows: object
     recipients: object
     replayed_to: object
+    state_size: object
     age: str
 
 
