@@ -93,11 +93,11 @@ def coverage() -> str:
 
 def alerts() -> str:
     """Return the table of the tested situations."""
-    rows = ["| situation | alert | budget | does not fire when |", "| --- | --- | --- | --- |"]
+    rows = ["| situation | alert | budget |", "| --- | --- | --- |"]
     for case in SITUATIONS:
         page = re.sub(r"(?<=.)(?=[A-Z])", "-", case.alert).lower()
         link = f"[`{case.alert}`](../runbooks/alerts/{page}.md)"
-        rows.append(f"| {case.fault} | {link} | {case.budget} s | {case.near_miss} |")
+        rows.append(f"| {case.fault} | {link} | {case.budget} s |")
     return "\n".join(rows) + "\n"
 
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check the lists that a new store or detection rule must extend. See docs/guides/extending.md."""
+"""Check the lists that a new store or detection rule must extend. See CONTRIBUTING.md."""
 
 from __future__ import annotations
 

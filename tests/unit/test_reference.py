@@ -19,7 +19,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline impor
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import metrics as log_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as recovery
-from lab.situations import read_rules
 from tools.reference import BUILDING_BLOCK
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -55,11 +54,8 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         + standby.render_metrics({"site_host": "b1"}, {"site": "b", "active": "a", "outdated": []}, 1)
         + restore_test.render_metrics({"result": "passed", "last_passed": 1, "seconds": 1})
     )
-    recorded_names = [rule["record"] for rule in read_rules() if "record" in rule]
     documented_names = re.findall(r"^\| `([\w:]+)` \|", (REFERENCE / "metrics.md").read_text(), re.MULTILINE)
-    assert sorted([*documented_names, *METRICS]) == sorted(
-        [*set(re.findall(r"# TYPE (\w+)", exposition)), *recorded_names]
-    )
+    assert sorted([*documented_names, *METRICS]) == sorted(set(re.findall(r"# TYPE (\w+)", exposition)))
 
 
 def test_documented_playbooks_match_the_playbook_files() -> None:

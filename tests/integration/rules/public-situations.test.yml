@@ -1,5 +1,21 @@
-# Tests for promtool: the failures that public rule sets cover. Each test names the public alerts, and docs/reference/alerts.md lists the
-# differences. All series are simulated. The label in each query names the situation. A situation that is not listed must not fire.
+# Tests for promtool: the failures that public rule sets cover. Each test names the public alerts.
+# All series are simulated. The label in each query names the situation. A situation that is not listed must not fire.
+#
+# The sets are kube-prometheus with its mixins, giantswarm/prometheus-rules, samber/awesome-prometheus-alerts and the Loki mixin.
+# These alerts differ on purpose:
+# - Watchdog needs stored samples. A constant would keep the heartbeat of a server that monitors nothing.
+# - PrometheusCompactionFailing fires on the first failure. A full disk is a likely cause, and also stops ingestion.
+# - PrometheusSamplesRejected, PrometheusRuleEvaluationFailing, PrometheusRuleEvaluationsMissed, LokiRequestsFailing ignore a single event. A pause of
+#   the server can cause one.
+# - AlertmanagerDeliveryFailing needs repeated failures. With few notifications, one failure exceeds any share.
+# - PrometheusRemoteWriteFailing, LogPipelineRecordsDropped have no minimum share. The data is lost permanently, and can be an audit record.
+# - MonitoringTargetDown fires for one target, but only in the jobs of these rules. Each host has its own backups and scans.
+# - HostClockSkew ignores small offsets. They do not affect certificates, tokens or backups.
+# - FilesystemFillingUp predicts only four hours. One hour of growth says little about a day.
+# - FilesystemAlmostFull ignores a disk with 10 GB free. On a large disk, 5% can last for months.
+# - AlertmanagerClusterOutOfSync ignores a peer that is down. AlertmanagerDown reports that peer.
+# - VaultAutopilotUnhealthy uses only the active node. A former leader keeps exporting its last value.
+# - CertificateExpiring waits until the renewal is due. A short-lived certificate would always fire it.
 rule_files:
   - ../../../roles/monitoring_rules/files/monitoring-health.rules.yml
 evaluation_interval: 10s
