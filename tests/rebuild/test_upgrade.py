@@ -17,7 +17,7 @@ from rebuild import checks
 from tools import dist
 from tools.checkout import read_galaxy
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION = "e9f57ceb", "1.1.0"
+PREVIOUS_COMMIT, PREVIOUS_VERSION = "2a401dbb", "1.2.0"
 READ_VERSION = """
 import zipfile
 agent = zipfile.ZipFile("/usr/local/bin/custodes")
@@ -52,20 +52,17 @@ def world():
 def previous_kit(world, tmp_path_factory):
     directory = tmp_path_factory.mktemp("previous")
     install(world, dist.build(directory / "dist", partial(dist.export_commit, commit=PREVIOUS_COMMIT)))
-    # That release needs a route to each node's API.
-    lines = [f"{host.name} vault_api_addr=https://{host.address}:8200\n" for host in world.hosts]
-    (world.home / "inventory").write_text("".join(["[vault]\n", *lines]))
-    world.protect()
+    world.protect(vault_rpo=f"{checks.RPO}s")
     assert read_agent_versions(world) == {PREVIOUS_VERSION}
     return shutil.copytree(world.kit, directory / "vault-kit")
 
 
 @pytest.fixture(scope="module")
 def protected(world, previous_kit, tmp_path_factory):
-    """Upgrade without the store, its keys or the key shares, which the previous release has already got."""
+    """Upgrade without the store, its keys, the objective or the key shares."""
     escrows = list_escrows(world)
     install(world, dist.build(tmp_path_factory.mktemp("current") / "dist"))
-    variables = {"vault_kit_password": world.protection["vault_kit_password"], "vault_rpo": f"{checks.RPO}s"}
+    variables = {"vault_kit_password": world.protection["vault_kit_password"]}
     run = world.start("-i", "inventory", "custodes.security_dr.protect_vault", cwd=world.home, **variables)
     upgrade = check(run.finish())
     assert escrows

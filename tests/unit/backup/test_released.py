@@ -7,7 +7,7 @@ The stores and the states are from the module vault_snapshot_backup with a real 
 from `cluster_lock.lock_store`, `restore_test.job._publish` and `configuration.snapshots.save`.
 Those of 06d71445 are from its backup, standby and restore test, with a simulated Vault. The standby has staged a plain
 and an encrypted snapshot. The key of the latter is that of the configuration snapshot.
-Those of e9f57ceb are from protect_vault and its timers, with a real Vault.
+Those of e9f57ceb are from protect_vault and its timers, with a real Vault. Those of 2a401dbb are too, with OpenBao.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ from unit.backup.test_sites import estate  # noqa: F401
 from unit.modules.runner import Runner
 
 RELEASED = Path(__file__).parents[2] / "released"
-each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "e9f57ceb"])
+each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "e9f57ceb", "2a401dbb"])
 
 
 def copy(commit, kind, tmp_path):
@@ -64,7 +64,7 @@ def make_newer(directory, pattern):
     path.write_text(json.dumps({**json.loads(path.read_text()), "format": 2}))
 
 
-@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445", "e9f57ceb"])
+@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445", "e9f57ceb", "2a401dbb"])
 def test_snapshot_is_fetched_with_its_manifest(capsys, tmp_path, commit):
     store = copy(commit, "snapshot_store", tmp_path)
     fetch = Runner(capsys, "vault_snapshot_fetch", stores=[options(store)], dest=str(tmp_path))

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Open the files that the releases fec4a4d and 38bdca7f wrote for host detection and the watchdog.
+"""Open the files that the releases fec4a4d, 38bdca7f and 2a401dbb wrote for host detection and the watchdog.
 
 Each release wrote its samples as root, with simulated servers and a webhook that returned 503:
 
@@ -156,9 +156,10 @@ def test_preview_changes_nothing(host):
     assert read_files(host.state) == before
 
 
-@pytest.mark.parametrize("commits", [["fec4a4d"], ["38bdca7f"], ["fec4a4d", "38bdca7f"]], ids="+".join)
+@pytest.mark.parametrize("commits", [["fec4a4d"], ["38bdca7f"], ["2a401dbb"], ["fec4a4d", "38bdca7f"]], ids="+".join)
 def test_waiting_alerts_are_sent_once_and_resolved(host, received, commits):
-    samples = {"fec4a4d": "fec4a4d/detection/memory.json", "38bdca7f": "38bdca7f/detection/state.json"}
+    samples = {commit: f"{commit}/detection/state.json" for commit in commits}
+    samples["fec4a4d"] = "fec4a4d/detection/memory.json"
     waiting = [event for commit in commits for event in list_waiting(install(host.state, samples[commit]))]
     jobs = [write(host, f"etc/cron.d/{commit}") for commit in commits]
     host.run()
@@ -199,10 +200,12 @@ def test_damaged_earlier_state_is_reported_and_kept(host):
 
 
 @as_root
-def test_baseline_and_sweep_of_38bdca7f_open(host):
-    old = baseline.load(install(host.state, "38bdca7f/detection/baseline.json"))
-    assert sweep.load(str(install(host.state, "38bdca7f/detection/sweep.json")), old).known == ["/usr/bin/large"]
-    assert list_findings(host.run()) == {}
+@pytest.mark.parametrize(("commit", "findings"), [("38bdca7f", {}), ("2a401dbb", {"sweep": "medium"})])
+def test_baseline_and_sweep_open(host, commit, findings):
+    """The second sweep has recorded that the tree lacks /proc."""
+    old = baseline.load(install(host.state, f"{commit}/detection/baseline.json"))
+    assert sweep.load(str(install(host.state, f"{commit}/detection/sweep.json")), old).known == ["/usr/bin/large"]
+    assert list_findings(host.run()) == findings
 
 
 def test_later_versions_are_refused_and_kept(host, monkeypatch):

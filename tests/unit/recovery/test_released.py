@@ -7,7 +7,8 @@ Each commit ran recover-vault.yml on one node and recover_vault_quorum.yml on th
 N.json is the journal after N steps. The lock of a node is from the module vault_recovery_lock, and the record of the
 lost window is from vault_lost_window_review. eaeefc41 and e99628c3 ran only the first playbook. restart_journal is from
 a second run, on a node without cluster_name, which restarts in step 7. e9f57ceb has only a record, from the kit of a
-cluster with a simulated KMS. Its paths and its operator were replaced.
+cluster with a simulated KMS. Its paths and its operator were replaced. So were those of 2a401dbb, which has replayed
+the log of OpenBao onto a blank host.
 """
 
 from __future__ import annotations
@@ -162,6 +163,23 @@ def test_recovery_resumes_before_and_after_its_restart(
     assert plan_with_a_host(start, source, tmp_path, old["snapshot"], steps=steps) == ("verify", restart)
 
 
+@pytest.mark.parametrize(("steps", "action"), [(3, "initialize"), (8, "verify")])
+def test_a_recovery_onto_blank_hosts_resumes(start, vault, tmp_path, monkeypatch, steps, action):
+    source = RELEASED / f"2a401dbb/rebuild_journal/{steps}.json"
+    old = copy(source, tmp_path / "journal.json")
+    assert Journal.load(tmp_path).data == old
+    shutil.copy(RELEASED / "2a401dbb/kit/vault-ca.pem.txt", tmp_path / "nodes-ca.pem")
+    snapshot = old["chosen"]
+    if action == "initialize":
+        fake.node(vault, fake.URL, 501, version="2.7.2")
+    else:
+        monkeypatch.setitem(fake.HEALTH, "cluster_id", snapshot["manifest"]["cluster_id"])
+        monkeypatch.setitem(fake.SEAL, "cluster_id", snapshot["manifest"]["cluster_id"])
+        fake.node(vault, fake.URL, 200, version="2.7.2")
+    assert plan_with_a_host(start, source, tmp_path, snapshot) == (action, None)
+    assert Journal.load(tmp_path).state["rebuild"] == old["rebuild"]
+
+
 def test_keys_that_an_earlier_recovery_did_not_create_are_kept(tmp_path):
     _started, _old, now = resume(RELEASED / "fec4a4d/recovery_journal/1.json", tmp_path)
     (tmp_path / "init.json").write_text("{}")
@@ -237,7 +255,7 @@ class TestRecord:
         snapshot = last_journal(commit)["snapshot"] if commit in COMMITS else record["snapshot"]
         assert plan(vault, clock, tmp_path, snapshot, now)["action"] == "nothing"
 
-    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb"])
+    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb", "2a401dbb"])
     def test_gives_the_lost_window_unless_a_later_one_is_unreadable(self, tmp_path, commit):
         [source] = (RELEASED / commit / "recovery_record").iterdir()
         record = copy(source, tmp_path / source.name, status="failed")
