@@ -11,7 +11,9 @@ import os
 import shlex
 import shutil
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from itertools import product
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -24,7 +26,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 from lab import Lab, LabError
 from lab.binaries import server
 from lab.cache import cache_directory
-from lab.debian import install_programs
 from lab.operator_shell import create_home
 from lab.playbook import ROOT
 from lab.progress import Progress, table
@@ -47,7 +48,7 @@ class Operator:
     def __init__(self, lab: Lab, progress: Progress, cluster: VaultCluster) -> None:
         self._lab, self._progress, self._cluster = lab, progress, cluster
         self._home = lab.directory / "operator"
-        self._store = f"s3://{lab.moto.create_bucket(BUCKET)}/prod?endpoint_url={lab.moto.endpoint}"
+        self._store = f"s3://{BUCKET}/prod?endpoint_url={lab.moto.endpoint}"
         self._environment = {
             **create_home(self._home, has_collection=True),
             **lab.moto.environment,
@@ -76,12 +77,19 @@ class Operator:
 
     def assess(self) -> list[dict[str, Any]]:
         """Run assess_vault, and return its rows."""
-        return self._play("custodes.security_dr.assess_vault", {})
+        self._play("custodes.security_dr.assess_vault", {})
+        return read_assessment(self._home)
 
-    def protect(self, *, proves: bool) -> list[dict[str, Any]]:
-        """Run protect_vault, and return the rows of its assessment. It `proves` a snapshot if it gets key shares."""
-        answers = self._answers if proves else {**self._answers, "key shares": ""}
-        return self._play(f"-i inventory custodes.security_dr.protect_vault -e vault_rpo={RPO}s", answers)
+    def assess_in_kit(self) -> list[dict[str, Any]]:
+        """Do the same in the kit, which has the key of the log archive."""
+        kit = self._home / "vault-kit"
+        self._progress.type("ansible-playbook assess-vault.yml", kit, self._environment, self._answers)
+        return read_assessment(kit)
+
+    def protect(self) -> None:
+        """Run protect_vault. Without an agent, it has no snapshot to prove, and needs no key shares."""
+        answers = {**self._answers, "key shares": ""}
+        self._play(f"-i inventory custodes.security_dr.protect_vault -e vault_rpo={RPO}s", answers)
 
     def create_agents(self) -> Agents:
         """Return the real agents, with the login and the key of the log archive that protect_vault has created."""
@@ -120,12 +128,16 @@ class Operator:
         record: dict[str, Any] = json.loads(PAGE.with_suffix(".json").read_text())
         return record
 
-    def _play(self, arguments: str, answers: dict[str, str]) -> list[dict[str, Any]]:
+    def _play(self, arguments: str, answers: dict[str, str]) -> None:
         command = f"ansible-playbook {arguments} -e vault_store={shlex.quote(self._store)}"
         self._progress.type(command, self._home, self._environment, answers)
-        shutil.copy(self._home / ASSESSMENT_PAGE.name, ASSESSMENT_PAGE)
-        rows: list[dict[str, Any]] = json.loads((self._home / "vault-assessment.json").read_text())["disasters"]
-        return rows
+
+
+def read_assessment(directory: Path) -> list[dict[str, Any]]:
+    """Keep the page, and return the rows."""
+    shutil.copy(directory / ASSESSMENT_PAGE.name, ASSESSMENT_PAGE)
+    rows: list[dict[str, Any]] = json.loads((directory / "vault-assessment.json").read_text())["disasters"]
+    return rows
 
 
 def show(progress: Progress, rows: list[dict[str, Any]], expected: str) -> None:
@@ -161,11 +173,13 @@ def format_with_objective(record: dict[str, Any], name: str) -> str:
 def demo(lab: Lab, progress: Progress) -> None:
     """Run all parts of the demo."""
     OUTPUT.mkdir(parents=True)
-    install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
     progress.part("Start a cluster that has secrets, but no backup")
     with progress.task("Start a simulated S3 (moto), and three nodes with TLS, Raft and a Shamir seal"):
-        cluster = lab.cluster("prod", awskms=False)
-        cluster.initialize(wait_voters=False)
+        with ThreadPoolExecutor() as pool:
+            s3 = pool.submit(lambda: lab.moto.create_bucket(BUCKET))
+            cluster = lab.cluster("prod", awskms=False)
+            cluster.initialize(wait_voters=False)
+            s3.result()
         # By default, a new node must be healthy for 10 s before it votes. The snapshot includes this setting.
         cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
         seeded, root_token, operator = seed(cluster, None), cluster.root_token, Operator(lab, progress, cluster)
@@ -173,14 +187,14 @@ def demo(lab: Lab, progress: Progress) -> None:
     progress.part("Ask what it would survive")
     show(progress, operator.assess(), "fails")
     progress.part("Protect it")
-    operator.protect(proves=False)
+    operator.protect()
     progress.note("On real hosts, that one command also installs the agent, takes a snapshot and proves it.")
-    progress.note("The demo has no systemd. It starts the agents itself, and runs protect_vault again for the proof.")
+    progress.note("The demo has no systemd, so it starts the agents itself.")
     with operator.create_agents() as agents:
         with progress.task("Start `custodes raft-log` beside each node, and prove the log archive"):
             agents.wait_archived()
             agents.leader.run("raft-log", "--prove")
-        show(progress, operator.protect(proves=True), "survives")
+        show(progress, operator.assess_in_kit(), "survives")
         progress.part("Lose the cluster")
         with progress.task(f"Write {LATE_SECRET}, and wait until the log is archived"):
             cluster.client().secrets.kv.v2.create_or_update_secret(LATE_SECRET.removeprefix("secret/"), seeded.value)
