@@ -4,6 +4,8 @@
 """Read a secret from the backup while the cluster is down. The KMS is simulated."""
 
 import json
+import os
+import signal
 from types import SimpleNamespace
 
 import pytest
@@ -12,6 +14,7 @@ from integration.test_prove import spoil
 from integration.test_replayed_snapshots import begin, write
 from lab.disasters import start_worlds
 from lab.playbook import Playbook
+from lab.processes import wait_for
 from lab.restored import node_options
 
 pytestmark = [pytest.mark.extra, pytest.mark.both_products]
@@ -41,14 +44,18 @@ def lost(lab, tmp_path_factory):
     return SimpleNamespace(world=world, token=token, moment=moment)
 
 
-def rescue(lost, directory, paths, *arguments, has_kms=False, **variables):
+def prepare(lost, directory, paths, has_kms=False, **variables):
     node = node_options(lost.world.lab, lost.world.cluster, directory / "work")
     if not has_kms:
         node["seal_options"]["kms_key_id"] = "alias/deleted"
     own = {"node": node, "paths": paths, "to": "rescued.json", "directory": "records"}
     variables = {"vault_store": lost.world.store, "vault_key_shares": lost.world.shares, **variables}
     variables |= {f"vault_secrets_{name}": value for name, value in own.items()}
-    playbook = Playbook(variables, directory / "run", None, "playbooks/recover_vault_secrets.yml")
+    return Playbook(variables, directory / "run", None, "playbooks/recover_vault_secrets.yml")
+
+
+def rescue(lost, directory, paths, *arguments, **variables):
+    playbook = prepare(lost, directory, paths, **variables)
     finished = playbook.run("-vvv", *arguments)
     file, record = playbook.cwd / "rescued.json", playbook.cwd / "records/record.jsonl"
     values, event = (json.loads(one.read_text()) if one.exists() else None for one in (file, record))
@@ -62,6 +69,7 @@ def test_the_escrow_gives_a_second_of_the_log_and_no_file_is_replaced(lost, tmp_
     run = rescue(lost, tmp_path, ["secret/infra/", "kv1/later"], vault_secrets_snapshot=lost.moment)
     assert (run.rc, run.values) == (0, {PATH: VALUE, "kv1/later": {"value": "first"}}), run.output
     assert "Using the awskms seal" not in run.output
+    assert "secret/infra/deleted" in run.output
     assert run.file.stat().st_mode & 0o777 == 0o600
     assert run.event["paths"] == ["kv1/later", PATH]
     assert parse_time(run.event["snapshot"]["moment"]) == parse_time(lost.moment)
@@ -74,7 +82,7 @@ def test_after_a_new_root_key_only_the_kms_gives_the_last_value(lost, tmp_path):
     assert newest.values == {"kv1/later": {"value": "third"}}, newest.output
     older = rescue(lost, tmp_path / "escrow", "kv1/later")
     assert older.values == {"kv1/later": {"value": "second"}}, older.output
-    assert "may be outdated" in older.output
+    assert ["NEWER VALUES" in run.output for run in (newest, older)] == [False, True]
 
 
 def test_a_login_gets_only_what_it_may_read(lost, tmp_path):
@@ -85,10 +93,10 @@ def test_a_login_gets_only_what_it_may_read(lost, tmp_path):
 
 
 def test_check_mode_explains_wrong_paths_and_writes_nothing(lost, tmp_path):
-    paths = ["secret/infra/hyperviser", "secret/infra/deleted", "kv1/later"]
+    paths = [f"{PATH} ", "secret/infra/deleted", "kv1/later"]
     run = rescue(lost, tmp_path, paths, "--check", vault_recovery_seal_lost=True)
     assert (run.rc, run.values, run.event) == (2, None, None)
-    assert PATH in run.output
+    assert f"can see: {PATH}," in run.output
     assert "secret/infra/deleted is deleted" in run.output
 
 
@@ -97,3 +105,11 @@ def test_wrong_shares_do_not_wait_for_the_kms(lost, tmp_path):
     assert (run.rc, run.values) == (2, None)
     assert "unseal no escrow" in run.output
     assert "Using the awskms seal" not in run.output
+
+
+def test_ctrl_c_leaves_no_data(lost, tmp_path):
+    run = prepare(lost, tmp_path, PATH, has_kms=True).start()
+    wait_for("the node starts", (tmp_path / "work/node/downloads/server.log").exists, 300)
+    os.kill(run.pid, signal.SIGINT)
+    assert run.finish().rc
+    wait_for("its files are removed", lambda: not (tmp_path / "work/node").exists())

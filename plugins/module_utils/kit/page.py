@@ -31,8 +31,9 @@ Cluster ID: {id}. Seal: {seal}. Snapshots: {stores}.
 
     ansible-playbook recover-vault-secrets.yml -e vault_secrets_paths=secret/app/db -e vault_secrets_to=rescued.json
 
-This writes the value to that new file, and contacts no node. A final slash selects a directory. You need the key
-shares, the Python packages below, and Linux with bubblewrap{program}.{escrow}
+This writes the value to that new file, and contacts no node. A final slash selects a directory. For several paths,
+use `-e '{{"vault_secrets_paths": ["secret/a", "secret/b"]}}'`. You need the key shares, the Python packages below, and
+Linux with bubblewrap{program}.{escrow}
 
 ## What else you need
 

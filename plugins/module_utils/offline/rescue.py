@@ -33,6 +33,7 @@ class Finds:
 
     Attributes:
         values: the fields of each secret, by its path.
+        deleted: the paths that a selected directory lists, but that have no value.
         problems: a text for each path that has given no value.
     """
 
@@ -43,9 +44,10 @@ class Finds:
         mounts = {f"sys/mounts/{path.rstrip('/')}": {"uuid": "", **mount} for path, mount in visible.items()}
         self._mounts = [one for one in list_collections(mounts) if one.kind in (KV1, KV2)]
         self.values: dict[str, Any] = {}
+        self.deleted: list[str] = []
         self.problems: list[str] = []
         for pattern in patterns:
-            self._add(pattern.strip().lstrip("/"))
+            self._add(pattern.lstrip("/"))
 
     def _add(self, pattern: str) -> None:
         known_problems, found = len(self.problems), {}
@@ -58,6 +60,8 @@ class Finds:
             is_versioned = api_path != path
             if data is not None:
                 found[path] = data["data"] if is_versioned else data
+            elif path != pattern:
+                self.deleted.append(path)
         self.values.update(found)
         if not found and len(self.problems) == known_problems:
             self.problems.append(self._describe_missing(pattern))
@@ -82,6 +86,8 @@ class Finds:
             return f"{pattern} is deleted. Set vault_secrets_snapshot to an earlier time."
         nearest = ", ".join(difflib.get_close_matches(pattern, names, _MAX_NEARBY, 0))
         hint = " Write the path as for 'vault kv get', without data/." if "/data/" in pattern else ""
+        if "," in pattern:
+            hint += """ Give several paths as a list: -e '{"vault_secrets_paths": ["A", "B"]}'."""
         return f"No KV secret matches {pattern}.{hint} Nearby names that the login can see: {nearest or 'none'}."
 
     def _list_nearby(self, pattern: str) -> list[str]:
@@ -112,6 +118,9 @@ def rescue(node: Restored, patterns: Sequence[str], dest: Path, record: Path, *,
     snapshot, paths = node.snapshot.to_dict(), sorted(finds.values)
     moment = get_moment(snapshot)
     lines = [f"This is the state of {moment or 'an unknown time'}, from {snapshot['name']}."]
+    if node.snapshot.log_notes or node.snapshot.rejected:
+        lines.append("NEWER VALUES MAY EXIST: see the warnings above. To request a time, set vault_secrets_snapshot.")
+    lines += [f"Left out {path}, which is deleted." for path in finds.deleted]
     writes = bool(paths) and not check_mode
     if writes:
         source = {"name": snapshot["name"], "store": snapshot["store"], "moment": moment}
@@ -120,7 +129,7 @@ def rescue(node: Restored, patterns: Sequence[str], dest: Path, record: Path, *,
         with reserved_json(dest) as write:
             write(finds.values)
         lines += [f"{dest} has these secrets. It is not encrypted, so delete it after use:", *paths]
-        lines.append(f"JSON escapes some characters. To print a value exactly, use jq -r. The record is {record}.")
+        lines.append(f"JSON escapes some characters. To print a value exactly, use jq -j. The record is {record}.")
     elif paths:
         lines += [f"Without --check, {dest} would get these secrets:", *paths]
     else:

@@ -31,7 +31,8 @@ BASE_BYTES = 512 * 2**20
 TAKEOVER_SECONDS = 60.0
 ESCROW_PREFIX = "custodes-escrow-"
 
-_EXIT_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
+_EXIT_SIGNALS = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT)
+"""In an action, Ansible's own handler of SIGINT would end the process without any cleanup."""
 
 
 def get_default_directory() -> Path:
@@ -43,7 +44,7 @@ def get_default_directory() -> Path:
 def workspace(parent: Path, *, is_scheduled: bool = False) -> Iterator[Path]:
     """Yield an empty directory, and remove it when the block ends. This also removes what a killed run has left.
 
-    An operator's run stops a scheduled one. During the block, SIGTERM and SIGHUP raise SystemExit.
+    An operator's run stops a scheduled one. During the block, SIGTERM, SIGHUP and SIGINT raise SystemExit.
 
     Raises:
         BusyError: another restored node is running.
@@ -123,7 +124,7 @@ def _remove_unless_in_use(parent: Directory, name: str) -> None:
 
 
 def _remove_at_end(stack: ExitStack, directory: Path) -> None:
-    """Remove the directory when `stack` ends, also after SIGTERM or SIGHUP. Neither signal interrupts the removal."""
+    """Remove the directory when `stack` ends, also after one of _EXIT_SIGNALS. They do not interrupt the removal."""
     stack.callback(setattr, sys, "unraisablehook", sys.unraisablehook)
     sys.unraisablehook = partial(_repeat_lost_signal, sys.unraisablehook)
     for number in _EXIT_SIGNALS:
@@ -135,7 +136,8 @@ def _remove_at_end(stack: ExitStack, directory: Path) -> None:
 
 def _exit_on_signal(number: int, _frame: object) -> None:
     # A second signal must not interrupt the cleanup.
-    signal.signal(number, signal.SIG_IGN)
+    for other in _EXIT_SIGNALS:
+        signal.signal(other, signal.SIG_IGN)
     raise SystemExit(128 + number)
 
 

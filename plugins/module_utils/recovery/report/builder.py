@@ -166,8 +166,9 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     if (journal.get("snapshot") or {}).get("dropped_leases"):
         node_problems.append(
             "When the clients have logged in again, run 'vault write -f auth/token/tidy'. It removes the accessors of "
-            "the tokens that were left out, and revokes their dynamic secrets. The backups can take that for a loss of "
-            "data, so then run 'custodes snapshot --once --accept-flagged' on the leader."
+            "the tokens that were left out, and revokes their dynamic secrets. When the server logs 'finished tidy', "
+            "run 'custodes snapshot --once --accept-flagged' on the leader. Until then, the backups can take the tidy "
+            "for a loss of data, and 'latest' stays before it."
         )
     node_problems += journal.get("rebuild", {}).get("actions", ())
     node_problems += journal.get("rebuild", {}).get("todo", ())

@@ -109,8 +109,7 @@ def combine(context: Context) -> None:
         chosen = _apply_escrow(context, found, used.candidate)
     if found is not wanted:
         is_older = found.copy.entry.taken_at <= wanted.moment
-        skipped = {"name": wanted.title, "store": wanted.copy.store.label, "problem": _OTHER_ROOT_KEY}
-        chosen["rejected"] = [*wanted.rejected, skipped] if is_older else wanted.rejected
+        chosen["rejected"] = [*wanted.rejected, _describe_skipped(wanted)] if is_older else wanted.rejected
     chosen["escrow"] = used.candidate.escrow.location if used else f"{chosen['store']}/{chosen['name']}"
     context.record(
         "Open the snapshot with an escrow snapshot",
@@ -143,11 +142,16 @@ def open_with_escrow(context: Context, wanted: FetchResult) -> FetchResult:
     found, used = _choose_with_log(context, wanted, _unseal(context, candidates, wanted))
     if found.moment < wanted.moment:
         context.warn(f"Skipped {wanted.title}: {_OTHER_ROOT_KEY}. The values are older, and may be outdated.")
+        found.rejected = [*wanted.rejected, _describe_skipped(wanted)]
     if not used:
         return found
     _refuse_obstacle(found, used.candidate)
     path, info = _write_combined(context, found, used.candidate)
     return replace(found, path=path, info=info)
+
+
+def _describe_skipped(wanted: FetchResult) -> dict[str, str]:
+    return {"name": wanted.title, "store": wanted.copy.store.label, "problem": _OTHER_ROOT_KEY}
 
 
 def _unseal(context: Context, candidates: Sequence[Candidate], wanted: FetchResult) -> list[_Usable]:
