@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import shutil
 import sys
 from collections.abc import Iterator
@@ -28,6 +29,8 @@ from lab.seed import fill
 
 COPIES = 10
 """The disk space, in sizes of the data: each node has a database and a log, and the snapshot has several copies."""
+COPIES_IN_MEMORY = 8
+"""Each of the two joining servers needs almost four times the size of the data."""
 TIMEOUT = 7200.0
 RSS_GOAL = 150.0
 
@@ -72,6 +75,8 @@ def measure_agent(lab: Lab, label: str, arguments: list[str], config: dict[str, 
 def measure(lab: Lab, mebibytes: int) -> Iterator[Row]:
     if shutil.disk_usage(lab.directory).free < COPIES * mebibytes * 2**20:
         raise BenchmarkError(f"{lab.directory} has less than {COPIES * mebibytes} MiB of free space. Set TMPDIR.")
+    if os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") < COPIES_IN_MEMORY * mebibytes * 2**20:
+        raise BenchmarkError(f"The servers need {COPIES_IN_MEMORY * mebibytes} MiB of memory. Pass a smaller size.")
     note(vault_version())
     origin, store = start_origin(lab), create_store(lab)
     cluster = origin.cluster
