@@ -287,6 +287,7 @@ def test_a_bad_replay_fails_the_restore_test_but_not_its_snapshot(cluster, tmp_p
 def test_nothing_is_forced_if_the_seal_refuses_the_base(cluster, seal_type):
     found = cluster.fetch()
     context = mock.Mock(state={"chosen": found.to_dict()}, run=mock.Mock(is_shamir=False, seal_type=seal_type))
+    context.load_seconds = 0
     check, upload = mock.Mock(side_effect=VaultApiError("refused", 500, ["hash check failed"])), mock.Mock()
     with mock.patch.multiple(data_steps, check_seal=check, upload=upload), pytest.raises(VaultApiError):
         data_steps._upload(context, mock.Mock(), [], None)
