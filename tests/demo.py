@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
 import shlex
 import shutil
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from itertools import product
 from pathlib import Path
@@ -27,6 +27,7 @@ from lab import Lab, LabError
 from lab.binaries import server
 from lab.cache import cache_directory
 from lab.operator_shell import create_home
+from lab.pki import write_private
 from lab.playbook import ROOT
 from lab.progress import Progress, table
 from lab.raft_log import Agents
@@ -56,14 +57,8 @@ class Operator:
             "VAULT_CACERT": str(cluster.ca_file),
             "VAULT_TOKEN": cluster.root_token,
         }
-        # The proof runs the server's program on the controller.
-        (programs := self._home / "bin").mkdir()
-        (programs / ("vault" if cluster.server.product == "Vault" else "bao")).symlink_to(cluster.server.path)
-        self._environment["PATH"] = os.pathsep.join([str(programs), self._environment["PATH"]])
         self._answers = {
             "(?i)password": PASSWORD,
-            "access_key": lab.moto.access_key,
-            "secret_key": lab.moto.secret_key,
             "key shares": " ".join(cluster.keys[: cluster.threshold]),
         }
         inventory = json.loads(lab.inventory(cluster).read_text())
@@ -77,7 +72,7 @@ class Operator:
 
     def assess(self) -> list[dict[str, Any]]:
         """Run assess_vault, and return its rows."""
-        self._play("custodes.security_dr.assess_vault", {})
+        self._play("custodes.security_dr.assess_vault")
         return read_assessment(self._home)
 
     def assess_in_kit(self) -> list[dict[str, Any]]:
@@ -88,8 +83,11 @@ class Operator:
 
     def protect(self) -> None:
         """Run protect_vault. Without an agent, it has no snapshot to prove, and needs no key shares."""
-        answers = {**self._answers, "key shares": ""}
-        self._play(f"-i inventory custodes.security_dr.protect_vault -e vault_rpo={RPO}s", answers)
+        moto = self._lab.moto
+        key = {"access_key": moto.access_key, "secret_key": moto.secret_key}
+        answers = {"vault_kit_password": PASSWORD, "vault_store_credentials": key, "vault_key_shares": []}
+        write_private(self._home / "answers.json", json.dumps(answers).encode())
+        self._play(f"-i inventory custodes.security_dr.protect_vault -e @answers.json -e vault_rpo={RPO}s")
 
     def create_agents(self) -> Agents:
         """Return the real agents, with the login and the key of the log archive that protect_vault has created."""
@@ -128,9 +126,9 @@ class Operator:
         record: dict[str, Any] = json.loads(PAGE.with_suffix(".json").read_text())
         return record
 
-    def _play(self, arguments: str, answers: dict[str, str]) -> None:
+    def _play(self, arguments: str) -> None:
         command = f"ansible-playbook {arguments} -e vault_store={shlex.quote(self._store)}"
-        self._progress.type(command, self._home, self._environment, answers)
+        self._progress.type(command, self._home, self._environment, {})
 
 
 def read_assessment(directory: Path) -> list[dict[str, Any]]:
@@ -192,13 +190,13 @@ def demo(lab: Lab, progress: Progress) -> None:
     progress.note("The demo has no systemd, so it starts the agents itself.")
     with operator.create_agents() as agents:
         with progress.task("Start `custodes raft-log` beside each node, and prove the log archive"):
-            agents.wait_archived()
             agents.leader.run("raft-log", "--prove")
-        show(progress, operator.assess_in_kit(), "survives")
-        progress.part("Lose the cluster")
-        with progress.task(f"Write {LATE_SECRET}, and wait until the log is archived"):
+        with progress.task(f"Write {LATE_SECRET}"):
             cluster.client().secrets.kv.v2.create_or_update_secret(LATE_SECRET.removeprefix("secret/"), seeded.value)
-            agents.wait_archived()
+        written_at = time.time()
+        show(progress, operator.assess_in_kit(), "survives")
+        agents.wait_archived(until=written_at)
+    progress.part("Lose the cluster")
     with progress.task("Kill all three nodes, delete their data, start new, empty nodes"):
         cluster.wipe_and_start()
     progress.part("Recover it in the kit's directory, with the kit's password and the key shares")

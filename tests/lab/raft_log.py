@@ -149,9 +149,9 @@ class Agents:
         """The agent of the active node."""
         return self.by_node[self._cluster.wait_active()]
 
-    def wait_archived(self, timeout=60):
-        """Wait until a service reports that the store has every write until now."""
-        now, agents = time.time(), self.by_node.values()
+    def wait_archived(self, timeout=60, until=None):
+        """Wait until a service reports that the store has every write until a time, by default now."""
+        now, agents = until or time.time(), self.by_node.values()
 
         def is_archived():
             if not any(agent.running for agent in agents):

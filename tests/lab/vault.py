@@ -271,13 +271,19 @@ class VaultCluster:
 
     def unseal_all(self, keys: Sequence[str] = ()) -> None:
         """Unseal all sealed nodes with these keys, or with the keys of the cluster."""
-        for node in self.nodes:
+
+        def unseal(node: VaultNode) -> None:
             # A new node accepts no key before it has joined the leader.
-            wait_for(f"{node.name} is initialised", lambda node=node: _seal_status(node)["initialized"])  # type: ignore[misc]
+            wait_for(f"{node.name} is initialised", lambda: _seal_status(node)["initialized"])
             for key in keys or self.keys[: self.threshold]:
                 if not _seal_status(node)["sealed"]:
                     break
                 node.client().sys.submit_unseal_key(key)
+
+        unseal(self.nodes[0])
+        # The last key of a new node waits for its next attempt to join.
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(unseal, self.nodes[1:]))
 
     def leader(self) -> VaultNode:
         """Return the active node. Raises LabError if there is none at the moment."""
