@@ -94,7 +94,7 @@ docs: setup ## the HTML site with runbooks, guides, reference and search, in bui
 runbooks: setup ## all runbooks with your addresses, in build/runbooks.pdf (INVENTORY=PATH ARGS="-e @FILE" PAPER=letter)
 	@$(PYTHON) -m tools.runbooks $(if $(INVENTORY),--inventory "$$INVENTORY") $(if $(PAPER),--paper "$$PAPER") $(ARGS)
 
-pictures: demo ## recreate the pictures in docs/images
+pictures: setup ## recreate the pictures in docs/images, which takes root or sudo
 	@$(PYTHON) -m tools.pictures
 
 dist: setup ## the reproducible artifact, its SBOM and their checksums, in build/dist
