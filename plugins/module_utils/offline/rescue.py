@@ -118,7 +118,7 @@ def rescue(node: Restored, patterns: Sequence[str], dest: Path, record: Path, *,
     snapshot, paths = node.snapshot.to_dict(), sorted(finds.values)
     moment = get_moment(snapshot)
     lines = [f"This is the state of {moment or 'an unknown time'}, from {snapshot['name']}."]
-    if node.snapshot.log_notes or node.snapshot.rejected:
+    if node.snapshot.log_notes or node.snapshot.rejected or node.snapshot.unreachable:
         lines.append("NEWER VALUES MAY EXIST: see the warnings above. To request a time, set vault_secrets_snapshot.")
     lines += [f"Left out {path}, which is deleted." for path in finds.deleted]
     writes = bool(paths) and not check_mode
