@@ -118,6 +118,7 @@ def measure_restore(lab: Lab, mib: int) -> Iterator[Row]:
     cluster, port = origin.cluster, free_port()
     node = {**node_options(lab, cluster, directory / "work"), **create_login(cluster, "custodes-restore-test")}
     elsewhere = {"type": "filesystem", "path": str(directory / "elsewhere")}
+    (directory / "elsewhere").mkdir()
     store_escrow(lab, cluster, origin.keys, elsewhere, directory)
     fill(cluster, mib)
     take_snapshot(cluster, directory / "store")
