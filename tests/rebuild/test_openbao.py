@@ -44,6 +44,11 @@ def test_protection_proves_the_archive(protected):
     assert "The log archive is proven" in protected.output
 
 
+def test_the_confined_agent_measures_the_disk_of_the_server(world, protected):
+    line = world.run(world.hosts[0], "grep -rh --include=*.prom ^vault_snapshot_data_free_bytes /var/lib")
+    assert float(line.split()[-1]) > 0
+
+
 def test_protection_leaks_no_secret(world, lost):
     assert checks.find_leaks(world, lost.output) == []
     assert handmade.PLUGIN_TEXT.encode() not in world.read_objects().values()
