@@ -368,7 +368,10 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     account, config, job = yaml.safe_load_all(manifest.read_text())
     assert [resource["kind"] for resource in (account, config, job)] == ["ServiceAccount", "ConfigMap", "CronJob"]
     pod_config = json.loads(config["data"]["snapshot.json"])
-    assert pod_config == {**site.config(), "metrics_file": None, "only_on_leader": False}
+    host_config = site.config()
+    # The CronJob does not mount the server's disk.
+    del host_config["data_directory"]
+    assert pod_config == {**host_config, "metrics_file": None, "only_on_leader": False}
     agent = base64.b64decode(config["binaryData"]["custodes"])
     host_agent = base64.b64decode(site.run("base64", "/usr/local/bin/custodes"))
     # The agent on the host also has bytecode and the other commands.
