@@ -105,8 +105,18 @@ def test_a_lost_kube_state_metrics_is_left_to_do():
     watch, monitor = Watch([Found(make_vault(has_state=True))], Record("stack"), []), make_monitor(OWN_JOB, [])
     monitor.api.query.return_value = []
     watch.observe(monitor)
-    assert "NOT WATCHED" in next(watch.iter_lines({"components": ["vault"], "jobs": {}}))
+    assert "NOT WATCHED" in next(watch.iter_lines({"components": ["vault"], "jobs": {}}, ["VaultDown"]))
     assert "kube-state-metrics" in " ".join(watch.iter_todo(monitor, []))
+
+
+@pytest.mark.parametrize("found", [[], [Found(make_vault(), ready=3)]], ids=["deleted", "refused"])
+def test_a_recorded_job_that_fails_now_is_left_to_do(found):
+    watch = Watch(found, Record("stack", [make_vault(job="theirs")]), [])
+    monitor = make_monitor("theirs", ["403 Forbidden"] * 3)
+    watch.observe(monitor)
+    [line] = watch.iter_lines({"components": ["vault"], "jobs": {"vault": ["theirs"]}}, ["VaultDown"])
+    assert "theirs (FAILING)" in line
+    assert "v/vault" in " ".join(watch.iter_todo(monitor, []))
 
 
 @pytest.mark.parametrize(("namespace", "lone"), [("v", "pager"), ("shop", "")])
@@ -224,12 +234,17 @@ def test_an_address_in_the_cluster_is_not_tried_from_the_controller(monkeypatch,
 
 
 @pytest.mark.parametrize(
-    ("components", "jobs", "is_watched"),
-    [(["vault"], [OWN_JOB], True), ([], [OWN_JOB], False), (["vault"], ["a"], False)],
+    ("components", "jobs", "alerts", "is_watched"),
+    [
+        (["vault"], [OWN_JOB], ["VaultDown"], True),
+        ([], [OWN_JOB], [], False),
+        (["vault"], ["a"], ["VaultDown"], False),
+        (["vault"], [OWN_JOB], ["VaultSealed"], False),
+    ],
 )
-def test_a_workload_that_the_variables_exclude_is_not_called_watched(components, jobs, is_watched):
+def test_a_workload_that_the_variables_exclude_is_not_called_watched(components, jobs, alerts, is_watched):
     watch = Watch([Found(make_vault(job=OWN_JOB))], Record("stack"), [])
-    [line] = watch.iter_lines({"components": components, "jobs": {"vault": jobs}})
+    [line] = watch.iter_lines({"components": components, "jobs": {"vault": jobs}}, alerts)
     assert ("NOT WATCHED" not in line) == is_watched
 
 

@@ -153,7 +153,7 @@ class Deployment:
         rules = self._objects.build("PrometheusRule", RULES, spec={"groups": groups})
         rules["metadata"]["annotations"] = {ANNOTATION: record.format()}
         self._outcome.lines = [f"components: {', '.join(['prometheus', *plan['components']])}"]
-        self._outcome.lines += self._watch.iter_lines(plan)
+        self._outcome.lines += self._watch.iter_lines(plan, [rule["alert"] for rule in list_alerts(rules)])
         return rules
 
     def _wait_for_scrapes(self, workloads: Sequence[Workload]) -> None:
@@ -237,5 +237,5 @@ class Deployment:
             )
             todo.append(
                 f"Put the ping URL of a dead man's switch into a FILE, run `{command}`, and apply {path}. Now, nobody "
-                "learns of the loss of the whole cluster."
+                "learns of the loss of the whole cluster. Check at that service that the pings arrive."
             )

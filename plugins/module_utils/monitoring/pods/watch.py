@@ -19,6 +19,7 @@ from .telemetry import enable_telemetry
 from .workloads import BACKUP, SHIPPER, VAULT, Found, Workload
 
 _TITLES = {VAULT: "Vault", SHIPPER: "Fluent Bit", BACKUP: "the backup CronJob"}
+_MAIN_ALERTS = {VAULT: "VaultDown", SHIPPER: "LogPipelineDown", BACKUP: "VaultSnapshotStale"}
 
 
 class Watch:
@@ -35,14 +36,16 @@ class Watch:
         self.found = [one for one in found if one.workload in self.workloads]
         self._lost = [one for one in known.values() if one in self.workloads]
         self._unseen: list[Workload] = []
+        self._scraped: list[Workload] = []
 
     def observe(self, monitor: Monitor) -> None:
         """Note the sources that work. One that has worked stays, because its failure must fire an alert."""
-        self._unseen = []
+        self._unseen, self._scraped = [], []
         for found in self.found:
             workload = found.workload
-            if workload.kind != BACKUP:
-                workload.job = scraping.find_job(monitor, found) or workload.job
+            if workload.kind != BACKUP and (job := scraping.find_job(monitor, found)):
+                workload.job = job
+                self._scraped.append(workload)
             if workload.kind == SHIPPER:
                 continue
             if monitor.api.query(select_state(workload)):
@@ -68,15 +71,18 @@ class Watch:
         served = [one for one in self.workloads if one.job in jobs and not one.job.endswith(scraping.name_monitor(one))]
         return [one for one in self.workloads if one.port and one not in closed + served]
 
-    def iter_lines(self, plan: Mapping[str, Any]) -> Iterator[str]:
-        """Yield the sources of each workload that the rules of a plan use."""
+    def iter_lines(self, plan: Mapping[str, Any], alerts: Collection[str]) -> Iterator[str]:
+        """Yield the sources of each workload that the rules of a plan use. `alerts` has their names."""
         for one in self.workloads:
-            sources = [f"the job {one.job}"] if one.job in plan["jobs"].get(one.kind, ()) else []
+            job = f"the job {one.job}" if one in self._scraped else f"the job {one.job} (FAILING)"
+            sources = [job] if one.job in plan["jobs"].get(one.kind, ()) else []
             if one.has_state and one not in self._unseen:
                 sources.append("kube-state-metrics")
             state = f"watched through {' and '.join(sources)}" if sources else "NOT WATCHED"
             if sources and one.kind.replace("-", "_") not in plan["components"]:
                 state = "NOT WATCHED, because monitoring_rules_components omits it"
+            elif sources and _MAIN_ALERTS[one.kind] not in alerts:
+                state = f"NOT WATCHED by {_MAIN_ALERTS[one.kind]}, which is disabled or omitted"
             pods = f" with {len(one.pods)} pods" if len(one.pods) > 1 else ""
             yield f"{_TITLES[one.kind]} {one}{pods}: {state}"
 
@@ -93,8 +99,12 @@ class Watch:
                 )
             if one.kind != BACKUP and not (one.port or one.job):
                 yield f"Scrape each pod of {one} every 10 s. Its container has no named port for a PodMonitor."
-            if one in applied and not scraping.find_job(monitor, found):
+            if one in self._scraped:
+                continue
+            if one in applied:
                 yield _explain_failed_scrapes(monitor, one)
+            elif one.job:
+                yield f"Check the targets of the job {one.job}. It no longer scrapes each pod of {one} in time."
         kinds = [one.kind for one in self.workloads]
         if kinds.count(BACKUP) < kinds.count(VAULT):
             yield "Run protect_vault. Not every Vault has a CronJob vault-snapshot, and no other backup is watched."
