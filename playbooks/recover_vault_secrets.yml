@@ -161,10 +161,14 @@
 
     - name: Show the differences
       ansible.builtin.debug:
-        msg: "{{ [heading] + snapshot.warnings + snapshot.rejected + __vault_secrets_comparison.table + [files] }}"
+        msg: "{{ [heading] + ignored + snapshot.warnings + snapshot.rejected + __vault_secrets_comparison.table + [files] }}"
       vars:
         snapshot: "{{ __vault_secrets_comparison.snapshot }}"
         heading: "The live cluster {{ __vault_secrets_comparison.cluster.name }}, compared with {{ snapshot.replay.recovered_to | default(snapshot.name) }}:"
+        is_default: "{{ vault_secrets_snapshot is undefined and vault_secrets_since is undefined }}"
+        ignored: >-
+          {{ ['IGNORED: vault_recovery_snapshot. To choose the snapshot for a live cluster, set vault_secrets_snapshot.']
+          if is_default and vault_recovery_snapshot | default('latest', true) != 'latest' else [] }}
         files: >-
           All differences are in {{ __vault_secrets_directory }}/comparison.html, and on {{ __vault_secrets_place }} in
           {{ __vault_secrets_files }}/comparison.json.

@@ -154,6 +154,7 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
     variables = {
         "vault_secrets_vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": token},
         "vault_secrets_store": {"type": "filesystem", "path": str(directory / "store")},
+        "vault_recovery_snapshot": "previous",
         "vault_secrets_node": node,
         "vault_secrets_paths": ["secret/pay/", "kv1/", "sys/*", "auth/", "pki/"],
         "vault_secrets_directory": str(directory / "out"),
@@ -193,6 +194,10 @@ def test_the_refusal_and_the_remaining_work_are_reported(incident: Incident) -> 
     assert "1 failed" in output
     assert "2 not confirmed" in output
     assert f"vault write -f {APP}/secret-id" in output
+
+
+def test_the_unused_snapshot_of_a_recovery_is_reported(incident: Incident) -> None:
+    assert "IGNORED: vault_recovery_snapshot" in incident.run.flat_output
 
 
 def test_the_record_has_the_versions_and_no_file_has_a_value(incident: Incident) -> None:
