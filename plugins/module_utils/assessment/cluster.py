@@ -95,7 +95,7 @@ def _describe(health: NodeHealth) -> Cluster:
     problem = health.problem or health.replication_problem or ""
     if not problem and not health.serving:
         problem = f"{health.url} {'has no leader' if health.http_status == 429 else f'is {health.state}'}."
-    unknown, seal = Unknown("The cluster serves no requests."), health.seal or {}
+    unknown, seal = Unknown("The cluster could not be read."), health.seal or {}
     return Cluster(
         url=health.url,
         problem=problem,

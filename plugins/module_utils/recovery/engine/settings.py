@@ -307,8 +307,8 @@ class Settings:
             yield problem
         if not self.snapshot and not self.quorum:
             yield (
-                "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set "
-                "vault_store to restore the latest snapshot of a store."
+                "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or to 'latest' "
+                "for the store in vault_recovery_store or vault_store."
             )
         if self.request.is_keyword and not self.store and not self.failover_to:
             yield (
