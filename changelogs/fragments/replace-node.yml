@@ -1,5 +1,5 @@
 ---
-minor_changes:
+major_changes:
   - replace_vault_node - new playbook that builds the saved server on one blank host, joins it to the living cluster, removes the lost peer,
     installs the agents, and updates the kit. Run ``protect_vault`` once to add it to an existing kit.
 bugfixes:
