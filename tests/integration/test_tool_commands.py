@@ -36,8 +36,8 @@ DIAGNOSIS = {
     for page in ROOT.glob("docs/runbooks/*/*.md")
     for section in re.findall(r"(?s)\n## Diagnosis\n(.*?)\n## ", page.read_text())
     for command in commands(section)
-    # The shared cluster has no audit device and no PKI, and the text names `vault kv` commands without their arguments.
-    if re.match(r"vault (?!audit|kv|read pki/)", command.text)
+    # The shared cluster has no audit device, PKI or leases, and the text names `vault kv` commands without arguments.
+    if re.match(r"vault (?!audit|kv|read pki/|list sys/leases/)", command.text)
 }
 
 
@@ -220,7 +220,7 @@ def test_a_database_mount_is_repaired(lab, node, shell):
     assert lease["data"]["username"] in (shell.home / "audit.log").read_text()
 
     client.write("database/config/postgres", password="outdated", verify_connection=False)
-    shell.run(find("vault lease revoke"))
+    shell.run(find("vault lease revoke -force"))
     with pytest.raises(hvac.exceptions.InvalidRequest):
         client.sys.read_lease(lease["lease_id"])
     assert postgres.query("SELECT 1", user=lease["data"]["username"], password=lease["data"]["password"])
