@@ -23,14 +23,18 @@ def origin(lab):
 
 
 def is_untouched(origin):
-    (node,) = origin.cluster.nodes
-    return node.health() == 501 and not node.config_file.with_name("recovery.lock").exists()
+    nodes = origin.cluster.nodes
+    return all(node.health() == 501 and not node.config_file.with_name("recovery.lock").exists() for node in nodes)
 
 
 @pytest.mark.extra
+@pytest.mark.openbao
 @pytest.mark.parametrize("fault", ["unreachable", "no unit"])
-def test_stop_command_that_cannot_work_is_found_before_a_change(origin, tmp_path, fault):
-    """A script simulates systemctl on a host without the unit."""
+def test_stop_command_that_cannot_work_is_found_before_a_change(lab, tmp_path, request, fault):
+    """A standby of OpenBao must restart. A script simulates systemctl on a host without the unit."""
+    origin = make_origin(lab, fault.replace(" ", "-"), nodes=2, database=False)
+    request.addfinalizer(origin.cluster.destroy)
+    origin.cluster.wipe_and_start()
     (systemctl := tmp_path / "systemctl").write_text(
         f'#!/bin/sh\necho "$1" >>{tmp_path}/calls; echo LoadState=not-found\n'
     )
@@ -40,10 +44,8 @@ def test_stop_command_that_cannot_work_is_found_before_a_change(origin, tmp_path
     hosts["vault-1"]["vault_recovery_stop_command"] = "systemctl stop vault"
     if fault == "unreachable":
         hosts["vault-1"].update(ansible_connection="ssh", ansible_host="127.0.0.1", ansible_port=free_port())
-    # A node that is left out joins later, which requires a restart on every product.
-    hosts["later"] = {"vault_api_addr": f"https://127.0.0.1:{free_port()}"}
     (inventory := tmp_path / "inventory.json").write_text(json.dumps(groups))
-    playbook = origin.playbook(tmp_path, login=origin.seed.recovery, vault_recovery_nodes=origin.cluster.addresses)
+    playbook = origin.playbook(tmp_path, login=origin.seed.recovery)
     path = f"{tmp_path}:{playbook.environment['PATH']}"
 
     refused = replace(playbook, inventory=inventory, env={"PATH": path}).run("-vvv")
