@@ -21,9 +21,9 @@
   changed_when: true
   register: installed
 
-- name: Try to move the snapshots to that disk
+- name: Try to move the snapshots to that disk, which has no lock
   lab_type:
-    command: ansible-playbook -i inventory custodes.security_dr.protect_vault -e vault_store=/mnt/small
+    command: ansible-playbook -i inventory custodes.security_dr.protect_vault -e vault_store=/mnt/small -e vault_protect_confirm=prod
     chdir: "{{ lab_home }}"
     env: "{{ lab_estate.environment }}"
     answers: "{{ lab_answers }}"
