@@ -24,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from lab import archives
 from lab.disasters import start_worlds
+from lab.processes import wait_for
 from lab.recovery import Recovery, kill
 from lab.restored import create_login, node_options
 
@@ -46,6 +47,9 @@ def world(worlds, tmp_path):
 
 def begin(world):
     manifest = world.backed_up().snapshot
+    # The server rounds the time in the header, and a request for an earlier moment skips the snapshot.
+    latest_date = round(time.time())
+    wait_for("the snapshot's date is in the past", lambda: time.time() > latest_date)
     member = Member(manifest["name"], manifest["sha256"], manifest["index"], parse_time(manifest["taken_at"]))
     return open_archive(open_store(world.store)).begin(member, 1, 10)
 
