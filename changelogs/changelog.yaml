@@ -626,8 +626,6 @@ releases:
         - assess_vault, protect_vault, recover_vault, recover_vault_quorum - if the
           controller cannot connect to a node's API, go through the SSH connection
           of its host.
-        - rotate_root_ca - warn of the old issuer's own URLs and settings, which the
-          new root does not inherit.
         - ca_issuer - the option ``old_root`` gives a new root the limits of a lost
           root.
         - deploy_log_pipeline - ``--check`` reports a missing Fluent Bit, a port in
@@ -716,6 +714,8 @@ releases:
           the cluster has backups, and name the command if it has none.
         - recovery kit - the recoveries, the failover, the proof and the review of
           the lost window try the kit's earlier logins.
+        - rotate_root_ca - warn of the old issuer's own URLs and settings, which the
+          new root does not inherit.
         - stores - recognize the addresses and the partition of the AWS European Sovereign
           Cloud.
         - stores - the option ``agent_proxies`` gives the agents another proxy than
@@ -780,3 +780,257 @@ releases:
       - ssh.yml
       - upgrade-proof.yml
     release_date: '2027-01-01'
+  1.3.0:
+    changes:
+      bugfixes:
+        - A disk copy of a cluster with another name no longer continues or prunes
+          the log of the original, and a recovery no longer takes it for the original.
+        - A locked log segment no longer stops the deletion of the others, and a large
+          backlog is shipped before its turn.
+        - A recovery refuses nodes that are older than a version to which the cluster
+          was upgraded within the log.
+        - A recovery refuses to return an abandoned history for a time after a restore,
+          or in place of damaged snapshots.
+        - A recovery to a time no longer uses a snapshot that a delayed backup took
+          after that time.
+        - A relative path in ``log_pipeline_backends`` or ``fluent_bit_indices`` is
+          found in the operator's directory.
+        - A relative path on the controller starts at the working directory also in
+          the deployment of servers and agents, the CA playbooks, the drill, the escrow,
+          the recovery of single secrets, the comparison of snapshots and the review
+          of the lost window. A file that a role finds beside your own playbook still
+          comes first.
+        - Azure stores - do not list the directories of an account with a hierarchical
+          namespace as files.
+        - Retention keeps the snapshot at which the oldest kept part of the log starts.
+        - The assessment no longer reports a recovery as possible through an escrow
+          snapshot if two clusters share the store.
+        - The input ``containers`` skipped all pods of a namespace whose name begins
+          with ``fluent-bit-``.
+        - The log counts as complete only if the running server reports the Raft index
+          of its files. A clock that was ahead no longer hides a lag from the metric
+          and the heartbeat, or makes an old snapshot the latest.
+        - The plans of a recovery and of a failover no longer show a negative age
+          for a snapshot with a future date.
+        - Without the seal key, check mode, the assessment and the recovery use the
+          log up to a rotation of the root key.
+        - archived log - skip the checkpoints of Vault's ``raft_log_verifier_enabled``,
+          which stopped each replay.
+        - assess_vault - ``seal_key_lost`` survives a rotation of the seal key once
+          ``prove_vault`` has opened a newer snapshot with the escrow snapshot. That
+          also ends ``VaultEscrowOutdated``. Repeat a proof from an earlier version,
+          because it does not name its escrow snapshot.
+        - assess_vault - after a change of the nodes, the fix for an outdated kit
+          no longer names the kit's own inventory.
+        - assess_vault - beside a kit and without its password, use your own key for
+          the store, or ask for the password.
+        - deploy_host_detection - a host whose scans fail or are old is no longer
+          reported as unchanged.
+        - deploy_host_detection - hosts that are unreachable from the start no longer
+          stop the rollout. It fails for them at its end.
+        - deploy_host_detection - with ``--check``, the summary no longer includes
+          the results of an earlier rollout.
+        - fail_over_vault - do not wait for an SSH tunnel to a host in ``vault_failover_lost``
+          after the login to that host has failed.
+        - host_detection role - a busy program in a temporary directory of a container
+          has the severity high.
+        - host_detection role - a listener of the baseline that gets another random
+          port after a restart is no longer a finding.
+        - host_detection role - a new link from a multi-architecture Debian package
+          counts as a package change.
+        - host_detection role - the check of an endpoint includes the expiry of its
+          intermediate and root certificates.
+        - host_detection role - the metrics go to the directory of the running node_exporter.
+          The role warns if a host cannot notify anybody.
+        - monitoring_rules - ``LogPipelineOutputMissing`` ignores a Fluent Bit that
+          never had the output ``primary`` or ``secondary``.
+        - monitoring_rules - the alerts on a rate can fire on an existing Prometheus
+          with a scrape interval above 30 s.
+        - protect_vault - after a failed ``helm upgrade``, the kit no longer silently
+          saves a revision that the pods do not run.
+        - protect_vault - follow ``vault_snapshot_verify``, ``vault_restore_test_verify``
+          and ``vault_restore_test_state``.
+        - protect_vault - keep the schedule, the deadline, the claim and the CA ConfigMap
+          of the CronJob.
+        - protect_vault - pods without ``service_registration`` now get backups. Apply
+          ``manifests/rbac/vault-snapshot.yml`` again, which can now read Services.
+        - protect_vault - recognize a store whose ``endpoint_url`` has another spelling,
+          such as a final slash. Such a run dropped the object lock, the age encryption
+          and the retention.
+        - protect_vault - replace a saved program that is in an archive storage class.
+        - protect_vault - save ``metadata.json`` and ``metadata.json.sig`` of an official
+          plugin, without which no recovered node becomes active. Run the playbook
+          again, and replace your copies of the kit.
+        - protect_vault - save the whole value of a variable that continues on the
+          next line of an environment file.
+        - prove_vault - also copy the folders of official plugins from a pod.
+        - recover_vault - a rebuilt server starts after a reboot if it uses paths
+          in ``/run``.
+        - recover_vault - a rebuilt server whose unit has ``ProtectSystem=strict``
+          without ``PrivateTmp`` can now restore the snapshot.
+        - recover_vault - a rehearsal or a takeover in another namespace no longer
+          fails at the chart's ClusterRoleBinding.
+        - recover_vault - after a replay, the page and the warnings no longer call
+          the age of the data that of the snapshot. Data that was stored after the
+          first run began is measured at its choice, and is no longer reported as
+          a difference of the clocks.
+        - recover_vault - ask for encrypted and imported systemd credentials, and
+          let fapolicyd trust the installed programs.
+        - recover_vault - for pods, the summary names each Kubernetes auth mount with
+          a ``token_reviewer_jwt``, and the command that replaces it.
+        - recover_vault - on blank hosts that are not listed in alphabetical order,
+          the wrong OpenBao node could be left without ``retry_join``.
+        - recover_vault - read the earlier versions of deleted or overwritten snapshots,
+          log segments and programs in Google Cloud Storage and Azure, as in S3. The
+          assessment now counts a ``COMPLIANCE`` lock there.
+        - 'recover_vault - restart all hosts or pods after each restore that leaves
+          them unsealed, also in place and on a single node. They could keep their
+          old Raft TLS keys, and reject a node that restarted or joined with ``tls:
+          unrecognized name``. If the playbook cannot restart the nodes, the summary
+          asks for the restart, and does not confirm the fault tolerance.'
+        - recover_vault - stop before the restore if a node lacks an official Vault
+          plugin. The risk is ``plugins``.
+        - recover_vault - the waits for nodes that load a snapshot grow with its size.
+        - recover_vault, recover_vault_secrets, diff_vault_snapshots - a name such
+          as ``backup.snap`` selects the local file if no store has that name, also
+          in a kit. If both exist, the choice is unchanged, and a warning names it.
+        - recover_vault_quorum - no longer suggests a restore while a crashing pod
+          has its volume, and shows how to remove a liveness probe.
+        - vault_server - accept a certificate file with an intermediate, and an existing
+          user with another home.
+        - vault_server - compare the data directory and the node ID also with a running
+          server that has other files.
+        - vault_server - refuse to remove the seal of a node with data, unless ``vault_server_protect_data``
+          is false. A run without the variables of the seal removed its stanza and
+          its token from all nodes.
+      major_changes:
+        - assess_hosts - the new playbook shows which hosts are clean, have findings,
+          or are blind. ``host_detection_since`` adds a period.
+        - assess_monitoring - the new playbook predicts, for any Prometheus and Alertmanager,
+          who is paged for each failure, and when.
+        - replace_vault_node - new playbook that builds the saved server on one blank
+          host, joins it to the living cluster, removes the lost peer, installs the
+          agents, and updates the kit. Run ``protect_vault`` once to add it to an
+          existing kit.
+      minor_changes:
+        - An item of ``fluent_bit_indices`` can name an ``output`` in place of its
+          URL, index and CA file.
+        - The alerts ``VaultLeasesGrowing``, ``VaultDiskTooSmall`` and ``VaultRestoreTestSlow``,
+          and three findings of ``assess_vault``, report a cluster that outgrows itself.
+          Run ``protect_vault`` to get their metrics.
+        - The listed periods of the archived log have the field ``refusal``, for example
+          if two clusters share the store.
+        - The log playbooks and the drill derive their searches from Fluent Bit's
+          outputs, so ``log_pipeline_backends``, ``dr_drill_logs_primary`` and ``dr_drill_logs_secondary``
+          are optional. ``log_pipeline_search`` sets a login for reading.
+        - The rehearsal of a drill names a firing alert that would abort the drill.
+          In check mode, ``drill_fault`` returns it as ``would_stop``.
+        - The role ``fluent_bit`` copies the ``ca_file`` of an output from the controller,
+          unless it is an absolute path that exists on the host. The module ``fluent_bit_config``
+          has the new option ``ca_certificates`` for that.
+        - With ``fluent_bit_kubernetes=NAMESPACE``, ``deploy_log_pipeline`` needs
+          no inventory. It writes the values for Fluent Bit's Helm chart, asks before
+          it applies the ConfigMap and the Secret, and restarts outdated pods. The
+          module ``fluent_bit_config`` has the new option ``namespace`` for that.
+        - With the same variable, ``prove_log_pipeline`` logs its marker from one
+          pod on each node, and searches a backend in the cluster through a port-forward.
+          ``log_pipeline_nodes`` selects the nodes.
+        - alertmanager_delivery_test - add the option ``kubernetes``.
+        - alertmanager_routes - without receivers and routes, leave Alertmanager unchanged.
+        - archived log - a replay is faster, because it unpacks the snapshot only
+          once. It needs disk space for the unpacked snapshot, and frees that space
+          while it writes the result.
+        - assess_monitoring, deploy_monitoring, test_alert_delivery - ``monitoring_kubernetes=NAMESPACE``
+          reaches the servers of the Prometheus Operator through port-forwards. The
+          deployment scrapes every pod of Vault and Fluent Bit, alerts on a missing
+          replica and on a stopped backup CronJob, and writes the Helm values that
+          the two minutes need.
+        - assess_vault - report stopped or disabled snapshot timers as ``timer_disabled``.
+          The playbook now also connects to the inventory's nodes if the store is
+          known.
+        - assess_vault - the finding ``timer_disabled`` also reports a suspended CronJob.
+        - deploy_host_detection - ``host_detection_accept`` accepts single findings
+          by their ID. On one host, use ``custodes detect --accept``.
+        - deploy_monitoring - end with the assessment, which replaces the list of
+          alerts without series in check mode.
+        - host_detection role - ``persistence.hook`` covers ``.pth`` files, ``sitecustomize``
+          and ``usercustomize`` of the system's Python. Files that exist at the upgrade
+          notify no one.
+        - host_detection role - ``process.server_shell`` also covers servers in Node.js,
+          Bun, Deno, Java, Python, Ruby and .NET. If your application runs shell commands,
+          allow its script or unit in ``host_detection_allow``.
+        - host_detection role - a host that is up to date is skipped without building
+          the agent.
+        - host_detection role - the scan reports expiring certificates of the HTTPS
+          servers in ``host_detection_infrastructure``.
+        - host_detection role - the units that the collection writes cause no finding.
+        - monitoring_rules - add the alert ``GrafanaDown`` and the reload method ``signal``.
+        - monitoring_rules - omit a new alert that would notify without a failure,
+          such as ``Watchdog`` without its own route, and warn.
+        - monitoring_rules - on an existing Prometheus, discover the jobs, the components,
+          the directory, ``promtool`` and the reload method, and add the missing ``rule_files``
+          entry. Variables win, and installed alerts stay. Existing Vault targets
+          need no ``cluster`` label.
+        - protect_vault - a later run keeps ``vault_rpo`` and the settings of the
+          agents, also outside of the kit. To return a setting to its default, set
+          it to an empty string.
+        - protect_vault - ask for the cluster's name before a run weakens the object
+          lock, the encryption or the retention of a store. Without a terminal, set
+          ``vault_protect_confirm``.
+        - protect_vault - for pods, the store now has the record of the kit, so ``assess_vault``
+          and the CronJob report an outdated kit.
+        - protect_vault - save, ask for or report each path that a server uses, and
+          save the CAs that were added to the system's trust store. ``servers.json``
+          has version 2.
+        - protect_vault - warns if the saved chart and values do not give the installed
+          release, as with a post-renderer.
+        - recover_vault - ``vault_recovery_drop_leases`` recovers a cluster without
+          the leases and tokens of some login paths.
+        - recover_vault - the plan and the summary list what is left to do on rebuilt
+          hosts, such as log rotation and a load balancer.
+        - recover_vault_quorum - for pods, the summary now says whether the CronJob
+          is scheduled and can log in.
+        - recover_vault_secrets playbook - ``vault_secrets_to`` writes secrets from
+          the backup to a file while Vault is down, also without the KMS. Run ``protect_vault``
+          to add this to an existing kit.
+        - recover_vault_secrets playbook - the comparison says if it ignores ``vault_recovery_snapshot``.
+        - vault_server - keep each replaced file in ``/var/backups/custodes-replaced``.
+        - vault_snapshot - add ``vault_snapshot_kubernetes_labels``, ``vault_snapshot_kubernetes_annotations``
+          and ``vault_snapshot_kubernetes_security_context``, for Azure Workload Identity,
+          service meshes and OpenShift.
+        - vault_snapshot_store_info - warn if a versioned S3 or Google bucket has
+          an archived log, but no lifecycle rule for its deleted segments. On S3,
+          add ``s3:GetLifecycleConfiguration`` to the policy for this check.
+      release_summary: Vault, the monitoring and the hosts each have an assessment
+        that changes nothing. The alerts and the logs also install in Kubernetes without
+        an inventory. The kit replaces one lost node, reads a secret while Vault is
+        down, and recovers without a flood of leases. The upgrade steps are in ``docs/reference/upgrading.md``.
+      security_fixes:
+        - protect_vault - withhold scripts and keys in the plugin directory, and name
+          those that an earlier run has uploaded. Change the secrets in them, and
+          delete the named objects.
+        - vault_snapshot - extend the object lock of the saved programs daily. It
+          ended after ``object_lock_days``.
+    fragments:
+      - backup-settings.yml
+      - detection-fleet.yml
+      - detection-scanner.yml
+      - drop-leases.yml
+      - growth-warnings.yml
+      - living-nodes.yml
+      - log-backends.yml
+      - log-pods.yml
+      - monitoring-assessment.yml
+      - monitoring-kubernetes.yml
+      - monitoring-one-run.yml
+      - relative-paths.yml
+      - replace-node.yml
+      - rescue.yml
+      - restart-after-restore.yml
+      - snapshot-request.yml
+      - store-versions.yml
+      - summary.yml
+      - timeline.yml
+      - vault-in-pods.yml
+      - whole-saved-servers.yml
+    release_date: '2027-01-02'
