@@ -91,6 +91,9 @@ class State(TypedDict, total=False):
     Attributes:
         woken_at: start of the last run that found the journal idle for more than a day.
         chosen, snapshot: the snapshot of this run, and the snapshot that was sent to the cluster.
+        picked: the request of the settings, and the one that the operator has chosen in its place.
+        kit_warnings: sentences on a move of the backups and on a newer recovery kit.
+        moved_to: the labels of the stores to which the backups have moved, according to a note in a store.
         data_directories: the last data directory that a node's host has reported. A node that is down reports none.
         seen_empty: nodes that a run of this recovery has found running and empty.
         stopped: empty nodes that this recovery has stopped, or is about to stop.
@@ -111,6 +114,9 @@ class State(TypedDict, total=False):
     started_at: str
     woken_at: str
     chosen: ChosenSnapshot
+    picked: dict[str, str]
+    kit_warnings: list[str]
+    moved_to: list[str]
     checks: list[dict[str, str]]
     product: str | None
     server_versions: list[str]
