@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the documentation tables of roles, alerts, and host detection rules.
+"""Generate the documentation tables of roles, alerts, metrics, earlier names, and host detection rules.
 
 python -m tools.reference           # write them
 python -m tools.reference --check   # list outdated files, and fail if there are any
@@ -22,12 +22,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.overrides import THRESHOLD
 from lab.attacks import ATTACKS
 from lab.situations import SITUATIONS, read_rules
+from tools import metric_tables
 from tools.checkout import ROOT
+from tools.earlier_names import earlier_names
 
 LIST = ROOT / "docs" / "reference" / "contents.md"
 DETECTION = ROOT / "docs" / "reference" / "host-detection-rules.md"
 COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
+METRICS = ROOT / "docs" / "reference" / "metrics.md"
+UPGRADING = ROOT / "docs" / "reference" / "upgrading.md"
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
 BUILDING_BLOCK = "custodes.security_dr.building_block"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
@@ -124,13 +128,15 @@ def thresholds() -> str:
 
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
-    generators = {table.__name__: table for table in (roles, rules, places, coverage, alerts, runbooks, thresholds)}
+    tables = [roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names]
+    tables += metric_tables.TABLES.values()
+    generators = {table.__name__: table for table in tables}
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
-    files = [LIST, DETECTION, COVERAGE, ALERTS, RUNBOOKS]
+    files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, UPGRADING, RUNBOOKS]
     outdated = [path for path in files if path.read_text() != regenerate(path)]
     for path in outdated:
         if arguments == ["--check"]:

@@ -6,56 +6,25 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import metrics as snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import pki_metrics, standby
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import METRICS
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import metrics as log_metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as recovery
-from tools.reference import BUILDING_BLOCK
+from tools.metric_tables import TABLES
+from tools.reference import BUILDING_BLOCK, METRICS
 
 ROOT = Path(__file__).resolve().parents[2]
 REFERENCE = ROOT / "docs" / "reference"
 
 
 def test_documented_metrics_match_the_exported_metrics() -> None:
-    audit = {"primary": {"found": True, "log_raw": False}}
-    run_metrics, destination_metrics = (
-        dict.fromkeys(snapshot._RUN_METRICS, 1),
-        {**dict.fromkeys(snapshot._DESTINATION_METRICS, 1), "previous_generations": [[ROOT / "old.snap"]]},
-    )
-    report = {
-        "findings": [],
-        "blind_spots": [],
-        "duration": 1,
-        "log_store": "ready",
-        "baseline": {"written": "2026-11-27T20:00:00Z"},
-        "delivery": dict.fromkeys(detection._DELIVERY, 1),
-    }
-    deadlines = pki.Deadlines(
-        [], [pki.IssuerDeadline("a", "b", "c", 1, 1)], [pki.CrlDeadline("a", "b", 1, True, True, 1)]
-    )
-    exposition = (
-        snapshot.render("success", {**run_metrics, "leases": {}, "product": "OpenBao"}, [("s3", destination_metrics)])
-        + pki_metrics.render(deadlines)
-        + log_metrics.render(defaultdict(int), {"s3": defaultdict(int)}, "")
-        + detection.render(report, 1.0)
-        + record.render_metrics([])
-        + recovery.render_metrics({"status": "failed", "nodes": []}, 1.0)
-        + canary.render_metrics({"name": "a", "failed_step": None, "steps": {"login": 1}, "audit": audit}, ["login"])
-        + canary.render_metrics({"name": "a", "steps": {}, "standby": True}, [])
-        + standby.render_metrics({"site_host": "b1"}, {"site": "b", "active": "a", "outdated": []}, 1)
-        + restore_test.render_metrics({"result": "passed", "last_passed": 1, "seconds": 1})
-    )
-    documented_names = re.findall(r"^\| `([\w:]+)` \|", (REFERENCE / "metrics.md").read_text(), re.MULTILINE)
-    assert sorted([*documented_names, *METRICS]) == sorted(set(re.findall(r"# TYPE (\w+)", exposition)))
+    page = METRICS.read_text()
+    for table in TABLES.values():
+        assert f"\n{table()}\n" in page, "run `make format`"
+
+
+def test_each_writer_of_metrics_has_a_table() -> None:
+    call = re.compile(r"(?<!def )render_gauges\(")
+    writers = {path for path in ROOT.glob("plugins/**/*.py") if call.search(path.read_text())}
+    assert writers == {Path(str(module.__file__)).resolve() for module in TABLES}
 
 
 def test_documented_playbooks_match_the_playbook_files() -> None:

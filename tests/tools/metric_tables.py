@@ -1,0 +1,128 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Generate the tables of docs/reference/metrics.md from the metrics that the code renders for sample data."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import metrics as snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import pki_metrics, standby
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.directories import open_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import dead_letters
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
+from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import metrics as raft_log
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as recovery
+
+TIME = "2026-11-27T20:00:00Z"
+
+
+def _describe_labels(metric: str, exposition: str) -> str:
+    """Return the labels of a metric, with the possible results if it has a series for each."""
+    series = ",".join(re.findall(rf"(?m)^{metric}\{{(.*)\}} ", exposition))
+    labels = {name: f"`{name}`" for name in re.findall(r'(\w+)="', series)}
+    results = re.findall(r'\bresult="(\w+)"', series)
+    if len(results) > 1:
+        labels["result"] += ": " + ", ".join(f"`{result}`" for result in results)
+    return ", ".join(labels.values())
+
+
+def _format_table(exposition: str) -> str:
+    """Return a row for each metric in Prometheus' text format, except for earlier names."""
+    descriptions = dict(re.findall(r"(?m)^# HELP (\w+) (.+)$", exposition))
+    rows = ["| metric | labels | description |", "| --- | --- | --- |"]
+    for metric, description in descriptions.items():
+        if metric not in renamed.METRICS:
+            rows.append(f"| `{metric}` | {_describe_labels(metric, exposition)} | {description} |")
+    return "\n".join(rows) + "\n"
+
+
+def snapshot_metrics() -> str:
+    """Return the table of a backup's metrics."""
+    run = {**dict.fromkeys(snapshot._RUN_METRICS, 1), "leases": {}, "product": "OpenBao"}
+    destination = {**dict.fromkeys(snapshot._DESTINATION_METRICS, 1), "previous_generations": [[Path("old.snap")]]}
+    return _format_table(snapshot.render("success", run, [("s3", destination)]))
+
+
+def issuer_metrics() -> str:
+    """Return the table of the deadlines of Vault's PKI."""
+    issuer = pki.IssuerDeadline("a", "b", "c", 1, 1)
+    crl = pki.CrlDeadline("a", "b", 1, True, True, 1)
+    return _format_table(pki_metrics.render(pki.Deadlines([], [issuer], [crl])))
+
+
+def raft_log_metrics() -> str:
+    """Return the table of the archived log's metrics."""
+    return _format_table(raft_log.render(defaultdict(int), {"s3": defaultdict(int)}, ""))
+
+
+def site_metrics() -> str:
+    """Return the table of a second site's metrics."""
+    return _format_table(standby.render_metrics({"site_host": "b1"}, {"site": "b", "active": "a", "outdated": []}, 1))
+
+
+def restore_test_metrics() -> str:
+    """Return the table of the restore test's metrics."""
+    return _format_table(restore_test.render_metrics({"result": "passed", "last_passed": 1, "seconds": 1}))
+
+
+def canary_metrics() -> str:
+    """Return the table of the Vault canary's metrics."""
+    audit = {"primary": {"found": True, "log_raw": False}}
+    active = canary.render_metrics({"name": "a", "failed_step": None, "steps": {"login": 1}, "audit": audit}, ["login"])
+    paused = canary.render_metrics({"name": "a", "steps": {}, "standby": True}, [])
+    return _format_table(active + paused)
+
+
+def detection_metrics() -> str:
+    """Return the table of a scan's metrics."""
+    report = {
+        "findings": [],
+        "blind_spots": [],
+        "duration": 1,
+        "log_store": "ready",
+        "baseline": {"written": TIME},
+        "delivery": dict.fromkeys(detection._DELIVERY, 1),
+    }
+    return _format_table(detection.render(report, 1.0))
+
+
+def dead_letter_metrics() -> str:
+    """Return the table of the dead-letter queue's metrics."""
+    with TemporaryDirectory() as path, open_directory(path) as queue:
+        return _format_table(dead_letters.render_metrics(queue))
+
+
+def drill_metrics() -> str:
+    """Return the table of the drills' metrics."""
+    rehearsal = {"mode": "rehearsal", "finished_at": TIME, "scope": ["vault"]}
+    return _format_table(record.render_metrics([("rehearsal.json", rehearsal)]))
+
+
+def recovery_metrics() -> str:
+    """Return the table of a recovery's metrics."""
+    return _format_table(recovery.render_metrics({"status": "failed", "nodes": []}, 1.0))
+
+
+TABLES = {
+    snapshot: snapshot_metrics,
+    pki_metrics: issuer_metrics,
+    raft_log: raft_log_metrics,
+    standby: site_metrics,
+    restore_test: restore_test_metrics,
+    canary: canary_metrics,
+    detection: detection_metrics,
+    dead_letters: dead_letter_metrics,
+    record: drill_metrics,
+    recovery: recovery_metrics,
+}
+"""The generator for each module that writes metrics."""
