@@ -12,6 +12,7 @@
 # vault_store  Snapshot store, or a list of stores. The snapshots may be from other tools. Default: the stores of protect_vault.
 # vault_escrow_stores  Stores with escrow snapshots, if these are not in the folder `escrow` of vault_store.
 # vault_rpo  Maximum loss of data, such as 10s or 30m. Default: that of the backup, or else 26h.
+# vault_snapshot_hosts  Backup hosts whose agents the playbook checks, in addition to those of the nodes.
 # vault_assess_region  Region or site of the cluster. Default: the option vault_region of a store, or the region in AWS host names.
 # vault_assess_seal_region  Region or site of the key of an auto-unseal. Default: the region in the ID of an AWS or Google key.
 # vault_assess_vault  Connection and login options, as in the Vault modules. By default, those of the kit, or VAULT_ADDR and your token.
@@ -46,13 +47,17 @@
     - name: Read the stores and the timer of the installed agent
       custodes.security_dr.vault_protection_host_info:
         name: "{{ vault_snapshot_name | default(vault_protect_agent.variables.vault_snapshot_name) | default('') }}"
+        service: "{{ vault_recovery_service | default(omit, true) }}"
+        port: "{{ vault_api_addr | default('') | custodes.security_dr.server_address | urlsplit('port') | default(omit, true) }}"
       become: true
       register: __assess_agent
       # The result has secrets. Without it, the assessment reports that no store is known.
       no_log: true
       ignore_errors: true
       ignore_unreachable: true
-      when: group_names | intersect(['vault', 'vault_site_b']) | length > 0
+      vars:
+        __assess_backup_hosts: "{{ q('ansible.builtin.inventory_hostnames', [vault_snapshot_hosts | default([])] | flatten | join(',') or '!all') }}"
+      when: group_names | intersect(['vault', 'vault_site_b']) | length > 0 or inventory_hostname in __assess_backup_hosts
 
 - name: Assess the Vault cluster
   hosts: localhost
@@ -79,7 +84,7 @@
       vars:
         __assess_vault: "{{ __assess_inputs.vault }}"
         __assess_stores: "{{ __assess_inputs.stores }}"
-        __assess_timers: "{{ __assess_inputs.timers }}"
+        __assess_agents: "{{ __assess_inputs.hosts }}"
         __assess_free_bytes: "{{ __assess_inputs.free_bytes }}"
         __assess_rpo: "{{ __assess_inputs.rpo if vault_rpo | default(none) in [none, ''] else vault_rpo }}"
         __assess_directory: "{{ vault_assess_directory | default('.', true) }}"

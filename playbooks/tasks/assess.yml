@@ -4,7 +4,7 @@
 # __assess_vault  Connection and login options, as in the Vault modules. {} means VAULT_ADDR and the user's token.
 # __assess_stores  List of stores with their credentials, as the filter `stores` returns it. It may be empty.
 # __assess_rpo  Maximum loss of data. Empty means that of the backup.
-# __assess_timers  Optional. The problem of the snapshot timer on each inspected host.
+# __assess_agents  Optional. The Raft ID of each host, and the state of its agent.
 # __assess_free_bytes  Optional. The free disk space for the data of each node.
 # __assess_directory  Directory for the page and the JSON.
 # __assess_fail_on  never, fails or unknown.
@@ -13,7 +13,7 @@
 - name: Read the cluster and its stores
   custodes.security_dr._vault_assessment:
     vault: "{{ __assess_vault | custodes.security_dr.controller_connection }}"
-    timers: "{{ __assess_timers | default({}) }}"
+    hosts: "{{ __assess_agents | default([]) }}"
     free_bytes: "{{ __assess_free_bytes | default({}) }}"
     rto: "{{ vault_recovery_rto | default(lookup('custodes.security_dr.renamed', 'vault_recovery_rto', default='')) | default(omit, true) }}"
     options:

@@ -9,6 +9,7 @@ import os
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.hosts import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import ASSESSMENT_SPEC, assess_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
@@ -23,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import
 SPEC: dict[str, dict[str, Any]] = {
     "vault": {"type": "dict", "required": True},
     "options": {"type": "dict", "required": True},
-    "timers": {"type": "dict", "default": {}},
+    "hosts": {"type": "list", "elements": "dict", "default": []},
     "free_bytes": {"type": "dict", "default": {}},
     "rto": {"type": SECONDS},
 }
@@ -42,11 +43,12 @@ class ActionModule(Action):
         allow_ssh(task_vars, to_any_address=True)
         args = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1])
         given = {**args["vault"], **args["options"]}
+        hosts = [Host(**host) for host in args["hosts"]]
         try:
             options = validate_options("the assessment", {**CONNECTION_SPEC, **AUTH_SPEC, **ASSESSMENT_SPEC}, given)
             if options["url"]:
                 options["url"] = normalize_address(options["url"])
-            result = assess_options(options, os.environ, args["timers"], args["free_bytes"], args["rto"])
+            result = assess_options(options, os.environ, hosts, args["free_bytes"], args["rto"])
         except CustodesError as error:
             result = {"failed": True, "msg": str(error)}
         return mask_result(result, given, list_login_secrets(given))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -33,7 +34,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.no
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import SHORT, VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import collect_free_bytes
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import (
+    collect_free_bytes,
+    collect_hosts,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -69,7 +73,7 @@ class ActionModule(Action):
             "vault": vault,
             "stores": [*backup.stores, *escrow],
             "rpo": backup.rpo,
-            "timers": self._read_timers(),
+            "hosts": [asdict(host) for host in collect_hosts(self._variables, "__assess_agent")],
             "free_bytes": collect_free_bytes(self._variables, "__assess_agent"),
         }
 
@@ -89,11 +93,6 @@ class ActionModule(Action):
         hosts = [host for group in GROUPS.values() for host in self._variables["groups"].get(group, ())]
         values = {host: read_set(self._variables["hostvars"][host], [name]) for host in hosts}
         return {host: found[name] for host, found in values.items() if found}
-
-    def _read_timers(self) -> dict[str, str]:
-        inspections = self._read_from_nodes("__assess_agent")
-        facts = {host: result.get("host", {}) for host, result in inspections.items()}
-        return {host: found["timer_problem"] for host, found in facts.items() if "timer_problem" in found}
 
     def _find_cluster(self) -> dict[str, Any]:
         given = controller_connection(self._read("vault_assess_vault") or {}, environment=not self._is_in_kit)

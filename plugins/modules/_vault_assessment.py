@@ -34,10 +34,11 @@ options:
     description: Its other options.
     type: dict
     required: true
-  timers:
-    description: Problem of the snapshot timer, or an empty string, by host.
-    type: dict
-    default: {}
+  hosts:
+    description: Raft ID of each host, and the state of its agent.
+    type: list
+    elements: dict
+    default: []
   free_bytes:
     description: Free disk space in the server's data directory, or null, by host.
     type: dict

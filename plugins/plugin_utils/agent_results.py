@@ -9,10 +9,14 @@ The actions read them from the variables, because a callback can log the options
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from enum import Enum
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import MISSING, RUNNING
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.hosts import Host, describe_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 
 class Registered(Enum):
@@ -37,3 +41,31 @@ def collect_free_bytes(task_vars: Mapping[str, Any], variable: str) -> dict[str,
     nodes = [host for group in GROUPS.values() for host in task_vars["groups"].get(group, ())]
     inspections = {node: task_vars["hostvars"][node].get(variable) or {} for node in nodes}
     return {node: result.get("host", {}).get("data_free_bytes") for node, result in inspections.items()}
+
+
+def collect_hosts(task_vars: Mapping[str, Any], variable: str) -> list[Host]:
+    """Return the Vault nodes, and the other hosts that were inspected. `variable` has the inspection of a host."""
+    groups = task_vars["groups"]
+    nodes = {name for group in GROUPS.values() for name in groups.get(group, ())}
+    hosts = []
+    for name in groups["all"]:
+        variables = task_vars["hostvars"][name]
+        facts = (variables.get(variable) or {}).get("host", {})
+        if facts or name in nodes:
+            url = read_set(variables, ["vault_api_addr"]).get("vault_api_addr", "")
+            hosts.append(describe_host(name, str(url), facts))
+    return hosts
+
+
+def collect_protected_hosts(task_vars: Mapping[str, Any]) -> list[Host]:
+    """Return the hosts at the end of protect_vault, which has inspected them before it started their agents."""
+    plans = task_vars.get("__vault_protect_prepared", {}).get("hosts", {})
+    hosts = collect_hosts(task_vars, Registered.INSPECTION.value)
+    return [_add_agent(host, plans.get(host.name, {}).get("agent")) for host in hosts]
+
+
+def _add_agent(host: Host, agent: Mapping[str, Any] | None) -> Host:
+    if not agent:
+        return host
+    archiver = RUNNING if agent["data_directory"] else MISSING
+    return replace(host, timer=RUNNING, archiver=archiver, is_leader_only=agent["settings"]["only_on_leader"])

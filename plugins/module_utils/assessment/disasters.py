@@ -13,6 +13,7 @@ from ..catalog.escrows import Fit, compare_keys
 from ..offline.node_options import SEAL_TYPES
 from ..recovery.restore.risks import find_login_problem
 from ..snapshot.manifest import known_dependencies
+from .agents import require_backups
 from .estate import ALL, FAILS, NONE, SURVIVES, UNKNOWN, Estate, Verdict, rank
 from .facts import Backups, Lock, Login, NoSnapshot, Snapshot, Unknown
 from .fixes import LOCK
@@ -60,6 +61,8 @@ def lose_site(estate: Estate) -> Verdict:
     restore, failover = _judge_stores(estate, _restore_elsewhere), judge_standby(estate)
     if failover is None:
         return require_pods(estate, restore)
+    if estate.standby and not estate.standby.follows:
+        failover = require_backups(estate, failover)
     if failover.verdict == SURVIVES:
         failover = _require_seal_elsewhere(estate, replace(failover, needs=list_present_keys(estate.cluster)))
     if failover.verdict == SURVIVES:

@@ -12,6 +12,7 @@ from ..backup.schedule import DEFAULT_RPO, MIN_RPO
 from ..recovery.engine.settings import Settings
 from .facts import Backups, Cluster, Log, Regions, Snapshot, Standby, Unknown
 from .fixes import Fixes
+from .hosts import Host
 from .places import Places
 
 SURVIVES, UNKNOWN, FAILS = VERDICTS = ("survives", "unknown", "fails")
@@ -75,7 +76,7 @@ class Estate:
 
     Attributes:
         rpo: the user's objective in seconds.
-        timers: the result of `find_timer_problem` for each inspected host with a snapshot agent.
+        hosts: the nodes and the backup hosts of the inventory, or None to leave the agents unchecked.
         free_bytes: the free disk space for the data of each node in the inventory, or None if it was not read.
         rto: the recovery time objective in seconds.
     """
@@ -87,7 +88,7 @@ class Estate:
     inventory: Sequence[str] = ()
     standby: Standby | None = None
     regions: Regions = field(default_factory=Regions)
-    timers: Mapping[str, str] = field(default_factory=dict)
+    hosts: Sequence[Host] | None = None
     free_bytes: Mapping[str, int | None] = field(default_factory=dict)
     rto: float = Settings.rto
 

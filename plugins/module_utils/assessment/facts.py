@@ -16,6 +16,9 @@ from ..pki.vault_deadlines import Deadlines
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import Passport
 
+RUNNING, DISABLED, STOPPED, MISSING, UNSEEN = "running", "disabled", "stopped", "missing", "unseen"
+"""The states of a timer, a service or a CronJob. A DISABLED unit runs until the next reboot."""
+
 
 @dataclass(frozen=True)
 class Unknown:
@@ -85,12 +88,17 @@ class Standby:
 
 
 class Voters(NamedTuple):
-    """The Raft voters: their hosts, one for each voter, and the IDs of those that are not healthy."""
+    """The Raft voters: their hosts, one for each voter, and the IDs of those that are not healthy.
+
+    `leader` is a Raft ID. `members` has all nodes, also the non-voters, as in a passport.
+    """
 
     hosts: Sequence[str]
     unhealthy: Sequence[str] = ()
     followers: Sequence[Follower] = ()
     electors: Sequence[Elector] = ()
+    leader: str = ""
+    members: Sequence[str] = ()
 
 
 class Mount(NamedTuple):
@@ -125,7 +133,7 @@ class Pods:
     Attributes:
         access: ``context`` and ``kubeconfig``, if kubectl would choose another context.
         refusal, quorum_refusal: why a restore and a quorum recovery would not start, or "".
-        is_suspended: whether the snapshot CronJob in the same namespace is suspended.
+        cronjob: the state of the snapshot CronJob: RUNNING, STOPPED or MISSING.
     """
 
     namespace: str
@@ -136,7 +144,7 @@ class Pods:
     container: str = ""
     urls: Sequence[str] = ()
     access: Mapping[str, str] = field(default_factory=dict)
-    is_suspended: bool | Unknown = False
+    cronjob: str | Unknown = RUNNING
 
 
 @dataclass(frozen=True)

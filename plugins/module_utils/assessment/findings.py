@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 from ..base.times import format_time
 from ..vault.products import OPENBAO, RESTORE_ADVISORIES, VAULT, find_restore_fix, parse_version
+from .agents import check_agents
 from .estate import FAILS, SURVIVES, Estate, Finding
 from .facts import Certificate, Elector, Snapshot, Unknown
 from .growth import check_growth
@@ -34,7 +35,7 @@ def list_findings(estate: Estate) -> list[Finding]:
         _check_seal_key,
         check_pki,
         _check_stores,
-        _check_timers,
+        check_agents,
         check_log_archives,
         check_kit,
         _check_places,
@@ -177,18 +178,6 @@ def _check_stores(estate: Estate) -> Iterator[Finding]:
             yield Finding("snapshot_rejected", f"A snapshot in {store.label} does not count. {store.rejected[0]}")
         if isinstance(snapshot, Snapshot) and snapshot.tampering:
             yield Finding("store_tampered", snapshot.tampering)
-
-
-def _check_timers(estate: Estate) -> Iterator[Finding]:
-    for problem, when in (("stopped", "now"), ("disabled", "after a reboot")):
-        hosts = sorted(host for host, found in estate.timers.items() if found == problem)
-        if not hosts:
-            continue
-        impact = f"No scheduled backup runs {when}"
-        if len(hosts) < len(estate.timers):
-            impact += " while such a node leads"
-        message = f"The snapshot timer is {problem} on {', '.join(hosts)}. {impact}."
-        yield Finding("timer_disabled", message, estate.fixes.protect())
 
 
 def _check_places(estate: Estate) -> Iterator[Finding]:

@@ -20,6 +20,7 @@ from .cluster import observe_cluster
 from .estate import Estate, Verdict
 from .facts import Regions
 from .findings import list_findings
+from .hosts import Host
 from .kit import judge_rebuild
 from .proof import add_proof
 from .sites import observe_sites
@@ -48,7 +49,7 @@ DISASTERS = (
 def assess_options(
     options: Mapping[str, Any],
     environ: Mapping[str, str],
-    timers: Mapping[str, str] | None = None,
+    hosts: Sequence[Host] = (),
     free_bytes: Mapping[str, int | None] | None = None,
     rto: float | None = None,
 ) -> dict[str, Any]:
@@ -59,7 +60,7 @@ def assess_options(
     regions = Regions((options["cluster_region"] or "").strip(), (options["seal_region"] or "").strip())
     connection = Connection.from_options(options)
     assessment = assess(
-        connection, options, environ, stores, rpo, inventory, options["sites"], regions, timers, free_bytes, rto
+        connection, options, environ, stores, rpo, inventory, options["sites"], regions, hosts, free_bytes, rto
     )
     return {"changed": False, "assessment": assessment}
 
@@ -73,7 +74,7 @@ def assess(
     inventory: Sequence[str] = (),
     sites: Mapping[str, Any] | None = None,
     regions: Regions | None = None,
-    timers: Mapping[str, str] | None = None,
+    hosts: Sequence[Host] | None = None,
     free_bytes: Mapping[str, int | None] | None = None,
     rto: float | None = None,
 ) -> dict[str, Any]:
@@ -81,7 +82,7 @@ def assess(
     standby, url = observe_sites(connection, sites) if sites else (None, connection.url)
     cluster = observe_cluster(replace(connection, url=url), options, environ, needs_keys=bool(stores or sites))
     backups = observe_stores(stores, cluster, time.time())
-    estate = Estate(cluster, backups, time.time(), rpo, inventory, standby, regions or Regions(), timers or {})
+    estate = Estate(cluster, backups, time.time(), rpo, inventory, standby, regions or Regions(), hosts)
     return conclude(replace(estate, free_bytes=free_bytes or {}, rto=rto or estate.rto))
 
 

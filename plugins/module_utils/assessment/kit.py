@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from ..catalog.kit_record import KitRecord, compare, find_newest
@@ -42,18 +42,28 @@ def judge_rebuild(estate: Estate) -> Rebuild:
 
 
 def check_kit(estate: Estate) -> Iterator[Finding]:
-    """Yield the finding kit_outdated. Without today's nodes, compare those of the newest snapshot."""
-    record, keys = _find_record(estate), estate.cluster.keys
+    """Yield the finding kit_outdated."""
+    record = _find_record(estate)
     if record is None:
         for store in estate.stores:
             if isinstance(store.kit, Unknown):
                 yield Finding("kit_outdated", f"The recovery kit may be outdated. {store.kit.reason}", checked=False)
         return
-    passport = estate.snapshots[0].passport if isinstance(keys, Unknown) else keys
-    if difference := compare(record, _get_version(estate), passport["nodes"]):
-        has_new_nodes = compare(record, None, passport["nodes"])
+    nodes = _list_nodes(estate)
+    if difference := compare(record, _get_version(estate), nodes):
+        has_new_nodes = compare(record, None, nodes)
         fix = estate.fixes.protect_new_nodes() if has_new_nodes else estate.fixes.protect()
         yield Finding("kit_outdated", difference, fix)
+
+
+def _list_nodes(estate: Estate) -> Sequence[str]:
+    """A stored snapshot is the last resort, because no new one is taken while a node without an agent leads."""
+    keys, voters = estate.cluster.keys, estate.cluster.voters
+    if not isinstance(keys, Unknown):
+        return keys["nodes"]
+    if not isinstance(voters, Unknown) and voters.members:
+        return voters.members
+    return estate.snapshots[0].passport["nodes"]
 
 
 def _find_record(estate: Estate) -> KitRecord | None:

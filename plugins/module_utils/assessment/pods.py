@@ -11,12 +11,13 @@ from dataclasses import replace
 from typing import Any
 
 from ..base.errors import KubectlError, VaultConfigError
+from ..catalog.kit_record import KitRecord
 from ..net.kubectl import Kubectl
 from ..net.kubernetes_objects import get_field
 from ..vault.pod_server import read_pod_server
 from ..vault.statefulset import SNAPSHOT_CRONJOB, open_statefulset, pin_context
 from .estate import FAILS, UNKNOWN, Estate, Finding, Verdict
-from .facts import Pods, Unknown
+from .facts import MISSING, RUNNING, STOPPED, Pods, Unknown
 
 
 def observe_pods(options: Mapping[str, Any]) -> Pods:
@@ -27,7 +28,8 @@ def observe_pods(options: Mapping[str, Any]) -> Pods:
         statefulset = open_statefulset(options)
         is_current = pin_context(Kubectl(pods.namespace)).context == statefulset.kubectl.context
     except KubectlError as error:
-        return replace(pods, refusal=Unknown(str(error)), has_retry_join=Unknown(str(error)))
+        unknown = Unknown(str(error))
+        return replace(pods, refusal=unknown, has_retry_join=unknown, cronjob=unknown)
     pods = replace(
         pods,
         refusal=statefulset.find_refusal(),
@@ -35,7 +37,7 @@ def observe_pods(options: Mapping[str, Any]) -> Pods:
         container=statefulset.container,
         urls=list(statefulset.urls.values()),
         access={} if is_current else access,
-        is_suspended=_is_suspended(statefulset.kubectl),
+        cronjob=_read_cronjob(statefulset.kubectl),
     )
     try:
         return replace(pods, has_retry_join=read_pod_server(statefulset).has_retry_join)
@@ -43,11 +45,33 @@ def observe_pods(options: Mapping[str, Any]) -> Pods:
         return replace(pods, has_retry_join=Unknown(str(error)))
 
 
-def _is_suspended(kubectl: Kubectl) -> bool | Unknown:
+def _read_cronjob(kubectl: Kubectl) -> str | Unknown:
+    selector = f"--field-selector=metadata.name={SNAPSHOT_CRONJOB}"
     try:
-        return bool(get_field(kubectl.get("cronjob", SNAPSHOT_CRONJOB, schema=dict), "spec", "suspend"))
+        if own := kubectl.get("cronjob", SNAPSHOT_CRONJOB, schema=dict):
+            return STOPPED if get_field(own, "spec", "suspend") else RUNNING
+        others = kubectl.get("cronjobs", "--all-namespaces", selector, schema=dict)
     except KubectlError as error:
         return Unknown(str(error))
+    if get_field(others, "items"):
+        return Unknown("Only another namespace has one, which may back up another cluster.")
+    return MISSING
+
+
+def find_cronjob_outage(estate: Estate) -> Finding | None:
+    """Return the finding for a CronJob that is suspended, or that protect_vault has written and no namespace has."""
+    pods = estate.cluster.pods
+    if pods is None:
+        return None
+    if pods.cronjob == STOPPED:
+        patch = ("patch", "cronjob", SNAPSHOT_CRONJOB, '--patch={"spec":{"suspend":false}}')
+        fix = shlex.join(Kubectl(pods.namespace, **pods.access).build(*patch))
+        return Finding("timer_disabled", "The snapshot CronJob is suspended. No scheduled backup runs.", fix)
+    was_protected = any(isinstance(store.kit, KitRecord) for store in estate.stores)
+    if pods.cronjob == MISSING and was_protected:
+        message = f"No namespace has the CronJob {SNAPSHOT_CRONJOB}, which takes the snapshots."
+        return Finding("agent_missing", message, estate.fixes.protect())
+    return None
 
 
 def require_pods(estate: Estate, verdict: Verdict) -> Verdict:
@@ -62,16 +86,18 @@ def require_pods(estate: Estate, verdict: Verdict) -> Verdict:
 
 
 def check_pods(estate: Estate) -> Iterator[Finding]:
-    """Yield the findings pods_refused and no_retry_join."""
+    """Yield the findings about the CronJob and the StatefulSet."""
     pods = estate.cluster.pods
     if not pods or estate.has_other_storage:
         return
-    if isinstance(pods.is_suspended, Unknown):
-        yield Finding("timer_disabled", f"The CronJob may be suspended. {pods.is_suspended.reason}", checked=False)
-    elif pods.is_suspended:
-        patch = ("patch", "cronjob", SNAPSHOT_CRONJOB, '--patch={"spec":{"suspend":false}}')
-        fix = shlex.join(Kubectl(pods.namespace, **pods.access).build(*patch))
-        yield Finding("timer_disabled", "The snapshot CronJob is suspended. No scheduled backup runs.", fix)
+    if outage := find_cronjob_outage(estate):
+        yield outage
+    elif isinstance(pods.cronjob, Unknown):
+        message = f"The CronJob may be missing or suspended. {pods.cronjob.reason}"
+        yield Finding("timer_disabled", message, checked=False)
+    elif pods.cronjob == MISSING and estate.snapshots:
+        message = f"No namespace has the CronJob {SNAPSHOT_CRONJOB}. The schedule of another tool is not checked."
+        yield Finding("agent_missing", message, checked=False)
     if pods.quorum_refusal:
         yield Finding("pods_refused", pods.quorum_refusal)
     if isinstance(pods.has_retry_join, Unknown):

@@ -13,6 +13,7 @@ from ..backup.standby import MAX_LAG_SECONDS
 from ..base.durations import parse_duration
 from ..base.errors import VaultError
 from ..base.untrusted import sanitize
+from ..snapshot.passport import describe_node
 from ..vault.health import PERMANENT_NON_VOTERS
 from .facts import Elector, Follower, Unknown, Voters
 
@@ -57,6 +58,8 @@ def read_voters(
             for name, server in sorted(members.items())
             if name not in followers
         ],
+        leader=str(state.get("leader") or ""),
+        members=[describe_node(name, str(server.get("address"))) for name, server in sorted(servers.items())],
     )
 
 

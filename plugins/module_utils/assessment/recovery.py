@@ -12,6 +12,7 @@ from ..catalog.lineage import Identity, Relation, identify, relate
 from ..recovery.restore.requirements import Check, Source, check_seal, check_version
 from ..snapshot.passport import Passport
 from ..vault.health import NodeHealth
+from .agents import require_backups
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
 from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
 from .log_archive import measure_risk
@@ -32,6 +33,9 @@ def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> V
             return Verdict(FAILS, UNKNOWN, why, fixes.protect_elsewhere())
         return Verdict(FAILS, ALL, why, fixes.protect())
     verdict = _judge_snapshot(estate, store, snapshot, any_age)
+    # A snapshot without a manifest is from another tool, which needs no agent.
+    if snapshot.manifest and not any_age:
+        verdict = require_backups(estate, verdict)
     if not snapshot.newer:
         return verdict
     hint = (

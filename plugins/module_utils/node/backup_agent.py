@@ -13,7 +13,7 @@ from pathlib import Path
 from ..base.errors import FileError, RecoveryError
 from ..base.files import read_json
 from ..base.text import shorten_output
-from .agent_units import AGENT
+from .agent_units import AGENT, name_raft_log_service
 
 HOME = Path("/etc/custodes")
 
@@ -45,9 +45,18 @@ def find_problem(config: Path, run: Callable[[Sequence[str]], tuple[int, str]], 
 def find_timer_problem(name: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
     """Return "stopped", "disabled" or "" for the timer of an agent. `name` is ``snapshot`` or ``snapshot-NAME``."""
     # The second name is that of earlier releases.
-    for timer in (f"custodes-{name}.timer", f"vault-{name}.timer"):
-        if run(["systemctl", "is-active", timer])[0] == 0:
-            state = run(["systemctl", "is-enabled", timer])[1].split()
+    return _find_unit_problem([f"custodes-{name}.timer", f"vault-{name}.timer"], run)
+
+
+def find_archiver_problem(name: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+    """Return "stopped", "disabled" or "" for the service that archives the log. `name` is vault_snapshot_name."""
+    return _find_unit_problem([name_raft_log_service(name)], run)
+
+
+def _find_unit_problem(units: Sequence[str], run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+    for unit in units:
+        if run(["systemctl", "is-active", unit])[0] == 0:
+            state = run(["systemctl", "is-enabled", unit])[1].split()
             return "" if "enabled" in state else "disabled"
     return "stopped"
 

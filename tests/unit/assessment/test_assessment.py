@@ -35,7 +35,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.jo
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import describe_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import PROOF, make_trial
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.backup_agent import find_timer_problem
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import (
     CrlDeadline,
     Deadlines,
@@ -600,12 +599,6 @@ def test_the_recovery_decides_whether_pods_survive(refusal, verdict):
     assert rows["secret_deleted"] == "survives"
 
 
-@pytest.mark.parametrize("is_suspended", [False, True])
-def test_a_suspended_cronjob_is_a_finding(is_suspended):
-    findings = assess([STORE], pods=Pods("ns", "bao", is_suspended=is_suspended))["findings"]
-    assert ("timer_disabled" in [finding["id"] for finding in findings]) == is_suspended
-
-
 def test_findings_and_fixes_fit_pods():
     pods = Pods("ns", "bao", quorum_refusal="OrderedReady", has_retry_join=False, urls=["http://bao-0", "http://bao-1"])
     result = assess(store(snapshot=NOTHING), pods=pods, lacks_audit_device=True)
@@ -613,14 +606,6 @@ def test_findings_and_fixes_fit_pods():
     assert {"no_retry_join", "pods_refused"} <= set(fixes)
     assert fixes["no_audit_device"].startswith("kubectl --namespace=ns exec -it statefulset/bao -- ")
     assert "ansible-playbook custodes.security_dr.protect_vault -e vault_kubernetes=ns/bao " in fixes["cluster_lost"]
-
-
-@pytest.mark.parametrize(("status", "state", "count"), [(0, "enabled", 0), (0, "disabled", 1), (3, "enabled", 1)])
-def test_a_timer_that_is_stopped_or_disabled_is_a_finding(status, state, count):
-    simulated_systemctl = {"is-active": (status, ""), "is-enabled": (0, state)}
-    problem = find_timer_problem("snapshot", lambda command: simulated_systemctl[command[1]])
-    findings = conclude(Estate(CLUSTER, [STORE], NOW, timers={"a": problem, "b": problem}))["findings"]
-    assert [finding["id"] for finding in findings].count("timer_disabled") == count
 
 
 @pytest.mark.parametrize(("nodes", "uses_inventory"), [({}, True), ({"lost": "lost:8201"}, False)])
