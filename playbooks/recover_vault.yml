@@ -39,6 +39,9 @@
 
     - name: Choose the store in a recovery kit
       ansible.builtin.import_tasks: tasks/kit_store.yml
+      vars:
+        # Step 1 does that, and keeps the warnings for the result.
+        __kit_store_checks_kit: false
 
     - name: Find the active site
       ansible.builtin.import_tasks: tasks/active_site.yml

@@ -2,6 +2,7 @@
 - name: Test the key of the store, and ask for another one if it is refused
   custodes.security_dr._vault_store_access:
     required: "{{ __kit_store_required | default(true) }}"
+    checks_kit: "{{ __kit_store_checks_kit | default(true) }}"
     snapshot: "{{ __kit_store_snapshot | default(hostvars['localhost'].vault_recovery_snapshot) | default('', true) }}"
   delegate_to: localhost
   run_once: true # noqa: run-once[task]

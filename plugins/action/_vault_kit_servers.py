@@ -9,12 +9,15 @@ from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import explain_missing_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import (
     recall_servers,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves, saved_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets, to_plain
 
@@ -39,12 +42,31 @@ class ActionModule(Action):
             saved, record = saved_servers.complete(saved, plan["connection"], may_log_in=not check_mode)
             options = {**plan["kit"], "servers": saved}
             written = kit.write(plan["kit_password"], options, check_mode=check_mode)
+            record["cluster_id"] = options["cluster_id"]
+            if not check_mode:
+                record["edition"] = read_edition(kit.path).describe()
+                record = _note_moves(plan, record)
         except CustodesError as error:
             message = hide(str(error), plan, [plan["kit_password"], list_login_secrets(plan["connection"])])
             problem = f"The kit lacks the current servers. {message}"
             Display().warning(problem)
+            for store in plan.get("former_stores", ()):
+                Display().warning(explain_missing_note(identify(store).label, "The kit is incomplete."))
             return {"changed": False, "problem": problem}
         for gap in saved.list_gaps():
             Display().warning(f"The saved servers are not complete. A recovery leaves this step to you: {gap}")
-        record["cluster_id"] = options["cluster_id"]
         return {"changed": written["changed"], "notes": written["notes"], "record": record, "unsaved": saved.unsaved}
+
+
+def _note_moves(plan: dict[str, Any], record: dict[str, Any]) -> dict[str, Any]:
+    """Return the request for the agents. The plan of a takeover moves no backups."""
+    former = plan.get("former_stores")
+    if not former:
+        return record
+    if plan["agents"]:
+        record, warnings = moves.prepare_for_agents(former, plan["stores"], record)
+    else:
+        warnings = moves.write_from_controller(former, plan["stores"], record)[1]
+    for warning in warnings:
+        Display().warning(hide(warning, {"stores": former + plan["stores"]}, []))
+    return record

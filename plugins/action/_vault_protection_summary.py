@@ -18,18 +18,21 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fa
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import explain_missing_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import recall_namespace
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves, saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import record as pod_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import Results, summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered, collect_free_bytes
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
@@ -110,16 +113,25 @@ class ActionModule(Action):
             options, notes = plan.kit, [f"The kit lacks the current Helm release and CronJob. {error}"]
         result = kit.write(plan.kit_password, options, check_mode=check_mode)
         if "namespace" in options and not check_mode:
-            has_changed, warnings = self._record(job, pod_record.describe(options["namespace"], nodes))
+            record = pod_record.describe(options["namespace"], nodes)
+            record["edition"] = read_edition(kit.path).describe()
+            has_changed, warnings = self._record(job, record)
             result["changed"] |= has_changed
-            notes += [hide(warning, {"stores": plan.stores}, [job["secret"]["stringData"]]) for warning in warnings]
+            stores = {"stores": plan.stores + plan.former_stores}
+            notes += [hide(f"Warning: {warning}", stores, [job["secret"]["stringData"]]) for warning in warnings]
+        elif not check_mode:
+            reason = "The kit is incomplete."
+            notes += [explain_missing_note(identify(store).label, reason) for store in plan.former_stores]
         return {**result, "notes": [*result["notes"], *notes]}
 
     def _record(self, job: Mapping[str, Any], record: dict[str, Any]) -> tuple[bool, list[str]]:
-        if job["applies"] and job["settings"]["verify"]:
-            kubectl = open_kubectl(self._plan.connection["kubernetes"], job["settings"]["namespace"])
-            return pod_record.write_with_job(kubectl, record)
-        return pod_record.write_from_controller(self._plan.stores, record)
+        plan = self._plan
+        if not (job["applies"] and job["settings"]["verify"]):
+            return moves.write_from_controller(plan.former_stores, plan.stores, record)
+        request, warnings = moves.prepare_for_agents(plan.former_stores, plan.stores, record)
+        kubectl = open_kubectl(plan.connection["kubernetes"], job["settings"]["namespace"])
+        has_changed, of_job = pod_record.write_with_job(kubectl, request)
+        return has_changed, warnings + of_job
 
     def _assess(self) -> dict[str, Any]:
         plan, args = self._plan, self._args

@@ -20,6 +20,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     ProtectionError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit import namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.copies import Edition
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.staleness import (
+    advise_after_takeover,
+    check_staleness,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_access import VARIABLE
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import SPARE
@@ -29,10 +34,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.po
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import RECOVERY
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader, add_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -102,7 +109,10 @@ class ActionModule(Action):
             raise ProtectionError(takeover.Gap.PASSWORD.value)
         keys = request.get("store_credentials") or {}, request.get("kit_store_credentials") or {}
         work = takeover.plan_takeover(run, kit.read(password)["variables"], *keys)
-        updated = _update(kit, password, work.kit)
+        planned = [plan.agent.settings.objective for plan in work.hosts.values() if plan.agent]
+        objectives = planned or [agent.objective for agent in run.installed_agents]
+        archives_log = any(objective.log for objective in objectives)
+        updated = self._update(kit, password, work.kit, archives_log=archives_log)
         variables = work.kit["variables"]
         login = variables.get(LOGINS[SPARE]) or variables[LOGINS[RECOVERY]]
         add_packages(work.hosts, run)
@@ -134,7 +144,7 @@ class ActionModule(Action):
         options, objects = pod_takeover.plan_takeover(saved, private[namespace.SECRET], variables, request)
         # If the user has changed the kit's password, all files must follow.
         options["private_files"] = {**private, **options["private_files"]}
-        updated = _update(kit, password, options)
+        updated = self._update(kit, password, options, archives_log=False)
         try:
             if gaps := takeover.list_gaps(variables, has_writing_key="store_credentials" in request):
                 raise ProtectionError(" ".join(gap.value for gap in gaps))
@@ -143,9 +153,31 @@ class ActionModule(Action):
             problem = hide(str(error), request, [objects[0]["stringData"]])
             return {**updated, "problem": f"{problem} {updated['problem']}".strip()}
         if not updated["problem"]:
-            warnings = _record_pods(options, request, objects[0]["metadata"]["namespace"])
-            updated["notes"] += [hide(warning, request, [objects[0]["stringData"]]) for warning in warnings]
+            warnings = _record_pods(options, read_edition(kit.path), request, objects[0]["metadata"]["namespace"])
+            updated["notes"] += [
+                hide(f"Warning: {warning}", request, [objects[0]["stringData"]]) for warning in warnings
+            ]
         return {**updated, "changed": True, "snapshot": snapshot}
+
+    def _update(
+        self, kit: CurrentKit, password: str, options: Mapping[str, Any], *, archives_log: bool
+    ) -> dict[str, Any]:
+        """A kit that cannot be written must not prevent the backups."""
+        advice = []
+        try:
+            stores = read_stores(options["variables"]["vault_recovery_store"])
+            # The recovery may have read the backups in their new place.
+            given = read_set(self._variables["hostvars"]["localhost"], ["vault_recovery_store"])
+            used = read_stores(given.get("vault_recovery_store"))
+            others = [store for store in stores if not store.find_in(used)]
+            staleness = check_staleness(used + others, read_edition(kit.path))
+            if staleness.is_old:
+                advice = advise_after_takeover(staleness, stores, archives_log=archives_log)
+            written = kit.write(password, options)
+            advice = advice or kit.advise_on_copies(password, kit.fingerprint)
+        except CustodesError as error:
+            return {"changed": False, "notes": advice, "problem": str(error)}
+        return {"changed": written["changed"], "notes": [*written["notes"], *advice], "problem": ""}
 
     def _read_run(self, request: Mapping[str, Any], kit: CurrentKit) -> Run:
         reader, hosts = RunReader(self._templar, self._variables), []
@@ -170,21 +202,16 @@ class ActionModule(Action):
         return {"changed": False, **summarize_takeover(prepared, installed, servers)._asdict()}
 
 
-def _record_pods(kit: Mapping[str, Any], request: Mapping[str, Any], cronjob_namespace: str) -> list[str]:
+def _record_pods(
+    kit: Mapping[str, Any], edition: Edition, request: Mapping[str, Any], cronjob_namespace: str
+) -> list[str]:
     """Return warnings. The new pods have new Raft IDs, so the previous record would call the kit outdated."""
     route = {name: request[name] for name in ("kubernetes", "ca_cert", "tls_server_name") if request[name]}
     connection = controller_connection({"url": request["urls"][0], **route}, environment=False)
     login = kit["variables"].get(LOGINS[RECOVERY], {})
     nodes = pod_record.observe({**connection, **login}, may_log_in=False)[1]
     kubectl = open_kubectl(request["kubernetes"], cronjob_namespace)
-    return pod_record.write_with_job(kubectl, pod_record.describe(kit["namespace"], nodes))[1]
-
-
-def _update(kit: CurrentKit, password: str, options: Mapping[str, Any]) -> dict[str, Any]:
-    """A kit that cannot be written must not prevent the backups."""
-    try:
-        written = kit.write(password, options)
-        advice = kit.advise_on_copies(password, kit.fingerprint)
-    except CustodesError as error:
-        return {"changed": False, "notes": [], "problem": str(error)}
-    return {"changed": written["changed"], "notes": [*written["notes"], *advice], "problem": ""}
+    record = pod_record.describe(kit["namespace"], nodes)
+    warnings = pod_record.write_with_job(kubectl, {**record, "edition": edition.describe()})[1]
+    # A CronJob that was saved before 1.4.0 has an agent that refuses the edition.
+    return pod_record.write_with_job(kubectl, record)[1] if warnings else []

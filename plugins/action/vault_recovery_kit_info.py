@@ -89,7 +89,12 @@ def read_kit(path: Path, cipher: VaultCipher | None, cluster_id: str | None = No
 def read_kit_without_secrets(path: Path, cluster_id: str | None = None) -> dict[str, Any]:
     """Return the variables of this cluster's kit, with None for each secret. Raises FileError."""
     open_kit(path, None, cluster_id)
-    return dict(resolve_files(_read_public(path / PUBLIC_VARIABLES, defaultdict(lambda: None)), path))
+    return dict(resolve_files(read_public_variables(path), path))
+
+
+def read_public_variables(path: Path) -> dict[str, Any]:
+    """Return the variables without their secrets, in a form that is equal in each copy. Raises FileError."""
+    return _read_public(path / PUBLIC_VARIABLES, defaultdict(lambda: None))
 
 
 def _read_public(file: Path, secrets: Any) -> dict[str, Any]:

@@ -50,6 +50,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import namespace_steps, survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import (
+    KitRun,
     NamespaceRun,
     RebuildRun,
 )
@@ -70,6 +71,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import find_edition
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
@@ -165,6 +167,8 @@ class ActionModule(Action):
             return {"is_discovering": True, "request": discovery.request_reports(hosts, hostvars)}
         settings, pods = _survey_namespace(settings, variables)
         context = opening.start(settings, terminal, self._task.check_mode, pods.missing_urls)
+        if edition := find_edition(variables):
+            context.journal.put(KitRun(edition._asdict()))
         context.journal.put(pods)
         context.journal.put(rebuild)
         return context

@@ -79,7 +79,9 @@ def _record(module: SecurityDrModule) -> dict[str, Any]:
         return {"changed": False, "problems": []}
     result = _ask_agent(module)
     for problem in result["problems"]:
-        module.warn(f"Cannot record the kit, so VaultKitOutdated may be wrong until protect_vault succeeds. {problem}")
+        module.warn(f"Cannot record the kit, so its copies may be misjudged until protect_vault succeeds. {problem}")
+    for warning in result.pop("warnings", ()):
+        module.warn(warning)
     return result
 
 

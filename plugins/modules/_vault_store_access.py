@@ -25,6 +25,10 @@ attributes:
   idempotent:
     support: full
 options:
+  checks_kit:
+    description: Warns if a store says that the backups have moved, or that a newer kit exists.
+    type: bool
+    default: true
   required:
     description: Whether the playbook needs the store, unless O(snapshot) is a path.
     type: bool

@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.secrets import SECRETS, recall_password
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import Gap, list_gaps
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory, read_edition
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 
@@ -87,7 +87,7 @@ class CurrentKit:
         """Return the result of vault_recovery_kit_info. Raises CustodesError."""
         kit = read_kit(self.path, None if password is None else VaultCipher(self._templar, password), cluster_id)
         if kit["variables"]:
-            self.fingerprint = copies.take_fingerprint(self.path, kit["variables"])
+            self.fingerprint = read_edition(self.path).parts
         return kit
 
     def write(self, password: str, options: Mapping[str, Any], *, check_mode: bool = False) -> dict[str, Any]:

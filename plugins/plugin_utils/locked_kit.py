@@ -10,8 +10,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_without_secrets
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import (
+    read_kit_hosts,
+    read_kit_without_secrets,
+    read_public_variables,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.copies import Edition, describe_edition
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.saved_agent import AGENT
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
@@ -22,6 +27,24 @@ def choose_directory(task_vars: Mapping[str, Any], given: str = "") -> str:
     variables = read_set(task_vars["hostvars"]["localhost"], ["vault_kit_directory"])
     enclosing = find_kit(task_vars["ansible_inventory_sources"])
     return str(given or variables.get("vault_kit_directory") or enclosing or "vault-kit")
+
+
+def read_edition(path: Path) -> Edition:
+    """Return what tells this copy of the kit from the others. Raises FileError."""
+    variables = {}
+    # A kit of format 1 has only encrypted variables.
+    with suppress(FileError):
+        variables = read_public_variables(path)
+    node_ids = [host.get("vault_quorum_node_id") for host in read_kit_hosts(path).values()]
+    return describe_edition(path, variables, list(map(str, filter(None, node_ids))))
+
+
+def find_edition(task_vars: Mapping[str, Any]) -> Edition | None:
+    """Return the edition of the kit that the run is inside of. The step that needs a damaged file reports it."""
+    path = find_kit(task_vars.get("ansible_inventory_sources", ()))
+    with suppress(FileError):
+        return read_edition(path) if path else None
+    return None
 
 
 def read_agent_settings(path: Path) -> dict[str, Any]:

@@ -10,15 +10,17 @@ import sys
 import time
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING, TextIO
+from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError, FileError
 from ..base.files import read_regular
-from .config import enable_site_packages, read_config, switch_to_directory_owner
+from .config import enable_site_packages, read_config, switch_to_directory_owner, use_agent_proxies
 from .snapshot import CONFIG, FAILED, OK
 
 if TYPE_CHECKING:
     import argparse
+
+    from ..catalog.kit_record import KitRecord
 
 _REQUEST = {
     "cluster_id": str,
@@ -27,6 +29,8 @@ _REQUEST = {
     "obstacle": str,
     "has_program": bool,
     "files": [str],
+    "edition": dict,
+    "former_stores": [dict],
 }
 _MAX_METRICS_BYTES = 16 * 2**20
 
@@ -44,7 +48,10 @@ class RecordKit:
 
     @staticmethod
     def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
-        """Read the arguments of `describe_kit` as JSON. Return the exit code. Raises ConfigError."""
+        """Read the arguments of `describe_kit` as JSON. Return the exit code. Raises ConfigError.
+
+        The further field ``former_stores`` has the stores that get the note of a move.
+        """
         enable_site_packages()
         from ..backup.settings import Settings  # noqa: PLC0415
         from ..base.untrusted import DataError, load_json  # noqa: PLC0415
@@ -58,15 +65,33 @@ class RecordKit:
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}") from error
         try:
-            record = describe_kit(**load_json(options.record or sys.stdin.read(), _REQUEST))
+            request = load_json(options.record or sys.stdin.read(), _REQUEST)
+            former = request.pop("former_stores", None) or []
+            record = describe_kit(**request)
         except (DataError, TypeError) as error:
             raise ConfigError(f"Cannot use the record: {error}. Nothing was changed.") from error
         stores = [destination.store for destination in settings.destinations]
+        # The notes come first, because a former store may be a current one under another name.
+        warnings = _leave_notes(former, record, [store.label for store in stores])
         has_changed, problems = write_everywhere(stores, record, time.time())
         if settings.metrics_file and not problems:
             _end_alert(str(settings.metrics_file))
-        out.write(json.dumps({"changed": has_changed, "problems": problems}) + "\n")
+        out.write(json.dumps({"changed": has_changed, "problems": problems, "warnings": warnings}) + "\n")
         return FAILED if problems else OK
+
+
+def _leave_notes(former: list[dict[str, Any]], record: KitRecord, moved_to: list[str]) -> list[str]:
+    from ..catalog.kit_record import explain_missing_note, leave_note  # noqa: PLC0415
+    from ..stores.identity import identify  # noqa: PLC0415
+
+    warnings = []
+    for store in former:
+        use_agent_proxies(store)
+        try:
+            leave_note(store, record, moved_to, time.time())
+        except FileError as error:
+            warnings.append(explain_missing_note(identify(store).label, error))
+    return warnings
 
 
 def _end_alert(path: str) -> None:

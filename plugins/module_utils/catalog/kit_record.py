@@ -3,12 +3,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Record in a store which cluster the recovery kit describes, and compare that with today's cluster.
 
-An agent cannot see the kit. Any writer of the store can forge the record, so no recovery relies on it.
+An agent cannot see the kit. Any writer of the store can forge the record, so a recovery only warns with it.
+In a store that the backups have left, the record is the note of that move. A move back replaces it like any record.
 """
 
 from __future__ import annotations
 
 import hashlib
+import os
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
@@ -18,6 +20,7 @@ from ..base.untrusted import sanitize
 from ..net.deadline import run_within
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import describe_node, get_passport
+from ..stores import open_store
 from ..stores.base import KIT_RECORD, Store
 from ..vault.products import parse_version
 from .copies import isolate_store
@@ -36,6 +39,10 @@ _FIELDS = {
     "has_program": int,
     "written_at": int,
     "files": [str],
+    "revision": str,
+    "parts": {str: str},
+    "rpo": int,
+    "moved_to": [str],
 }
 
 
@@ -49,6 +56,8 @@ class KitRecord(NamedTuple):
         has_program: whether the servers' program was saved in the store.
         written_at: Unix time of the last change in a store.
         files: the checksums of the programs and plugins that the kit expects in the store.
+        revision, parts, rpo: see `kit.copies.Edition`. They are empty before 1.4.0.
+        moved_to: the labels of the stores that get the backups, if this store no longer does.
     """
 
     cluster_id: str
@@ -58,6 +67,10 @@ class KitRecord(NamedTuple):
     has_program: bool
     written_at: int
     files: Sequence[str] = ()
+    revision: str = ""
+    parts: Mapping[str, str] = {}
+    rpo: int = 0
+    moved_to: Sequence[str] = ()
 
 
 def describe_kit(
@@ -67,13 +80,19 @@ def describe_kit(
     obstacle: str,
     has_program: bool,
     files: Iterable[str] = (),
+    edition: Mapping[str, object] | None = None,
 ) -> KitRecord:
-    """Return the record of a kit. `nodes` has the Raft address of each member, such as ``a:8201``, by its Raft ID."""
+    """Return the record of a kit.
+
+    Args:
+        nodes: the Raft address of each member, such as ``a:8201``, by its Raft ID.
+        edition: the fields ``revision``, ``parts`` and ``rpo``.
+    """
     marks = sorted(_mark(describe_node(*node)) for node in nodes.items())
     known_versions = sorted(set(filter(parse_version, versions)))
     record = KitRecord(cluster_id, known_versions, marks, obstacle, has_program, 0, sorted(files))
     # A long or unprintable text must equal its stored form, or each run would write it again.
-    return _parse(record._asdict())
+    return _parse({**record._asdict(), **(edition or {})})
 
 
 def _mark(node: str) -> str:
@@ -115,6 +134,23 @@ def write_everywhere(stores: Iterable[Store], record: KitRecord, now: float) -> 
         except FileError as error:
             problems.append(str(error))
     return has_changed, problems
+
+
+def leave_note(former: Mapping[str, object], record: KitRecord, moved_to: Sequence[str], now: float) -> bool:
+    """Note the move in the store with the options `former`. Return whether it has changed. Raises FileError."""
+    store = open_store(former)
+    if former["type"] == "filesystem" and not os.path.isdir(str(former["path"])):
+        raise FileError("The directory does not exist.")
+    note = _parse({**record._asdict(), "moved_to": list(moved_to)})
+    return write_kit_record(store, note, now)
+
+
+def explain_missing_note(label: str, reason: object) -> str:
+    """Return the warning for a former store that has not got its note."""
+    return (
+        f"Cannot note in {label} that the backups have moved. {reason} An old copy of the kit would restore outdated "
+        "data from there without a warning, so replace every copy."
+    )
 
 
 def find_newest(records: Iterable[object], cluster_id: str | None) -> KitRecord | None:

@@ -25,6 +25,7 @@ from ..base.formats import check_format
 from ..base.paths import make_directory, remove_tree
 from . import namespace, servers
 from .content import COLLECTION, PUBLIC_VARIABLES, UPDATE, VARIABLES, Content, Request, read_collection
+from .copies import extend_revisions
 from .location import MARKER
 from .page import format_page
 
@@ -120,7 +121,9 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
         }
         identity = {"format": FORMAT, "cluster_id": request.cluster_id, "cluster_name": request.cluster_name}
         digests = {name: hashlib.sha256(data).hexdigest() for name, data in files.items()}
-        files[MARKER] = _format_marker(identity, {**recorded, **digests})
+        digests = {**recorded, **digests}
+        revisions = extend_revisions(existing.marker if existing else {}, digests)
+        files[MARKER] = _format_marker({**identity, "revisions": revisions}, digests)
         pending = {name: data for name, data in files.items() if _read(path / name) != data}
         collection = read_collection(source)
         is_outdated = read_collection(path / "collections" / COLLECTION) != collection

@@ -12,7 +12,10 @@ from ..base.errors import FileError
 from ..base.files import read_json
 
 MARKER = "kit.json"
-"""Has ``format``, ``cluster_id``, ``cluster_name``, and in ``files`` the SHA-256 of each file as it was written."""
+"""Has ``format``, ``cluster_id``, ``cluster_name``, and in ``files`` the SHA-256 of each file as it was written.
+
+Since 1.4.0, ``revisions`` has an ID for each of the last updates of this copy, oldest first.
+"""
 
 
 def find_kit(inventory_sources: Iterable[str] = ()) -> Path | None:

@@ -24,7 +24,7 @@ VARIABLE = "vault_store_credentials"
 _SDK_VARIABLES = {"s3": ("AWS_ACCESS_KEY_ID", "AWS_PROFILE"), "gcs": ("GOOGLE_APPLICATION_CREDENTIALS",)}
 """The SDK reads these itself if a store has no credentials."""
 _AZURE_VARIABLES = {"AZURE_STORAGE_SAS_TOKEN": "sas_token", "AZURE_STORAGE_KEY": "account_key"}
-_PROBE = {"timeout": 5, "retries": 0}
+PROBE = {"timeout": 5, "retries": 0}
 """A bucket that is lost must not delay the playbook twice."""
 
 
@@ -151,7 +151,7 @@ def _with_key(store: Options, key: Options) -> Options:
 def _find_refusal(store: Options) -> str:
     """Return the error if the store refuses its key. The playbook reports any other problem when it reads the store."""
     try:
-        opened = open_store({**store, **_PROBE})
+        opened = open_store({**store, **PROBE})
         with isolate_store(opened):
             opened.list_snapshots()
     except StoreError as error:

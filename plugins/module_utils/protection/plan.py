@@ -161,12 +161,12 @@ class Plan:
         """The host that takes the next snapshot."""
         return find_source(self.run, self.cluster)
 
-    def describe(self, weakenings: Sequence[str]) -> str:
-        """Return the plan for the user."""
+    def describe(self, weakenings: Sequence[str], former: Sequence[str] = ()) -> str:
+        """Return the plan for the user. `former` has the labels of the stores that get no more backups."""
         title = f"Plan for {self.cluster.health.cluster_name} ({self.cluster.seal_type}):"
-        return "\n  - ".join([title, *self._iter_steps(), *weakenings])
+        return "\n  - ".join([title, *self._iter_steps(former), *weakenings])
 
-    def _iter_steps(self) -> Iterator[str]:
+    def _iter_steps(self, former: Sequence[str]) -> Iterator[str]:
         run, stores = self.run, self.answers.stores
         verifies = takes_snapshot(run, self.cluster)
         yield from _group([change.text for change in self.changes])
@@ -179,8 +179,7 @@ class Plan:
         yield from log_archive.describe(run, proves=verifies)
         if self.answers.heartbeat_url:
             yield "Call the heartbeat URL after each backup. It has just accepted a test call"
-        dropped = {label for host in run.agents for label in host.agent.added_labels} - set(labels)
-        yield from (f"Stop writing to {label}, whose snapshots stay" for label in sorted(dropped))
+        yield from (f"Stop writing to {label}, whose snapshots stay, and note the move there" for label in former)
         yield from run.second.describe(stores, run.agents) if run.second else ()
         yield from self._describe_proof()
         if self.needs_escrow and not self.missing_for_escrow:

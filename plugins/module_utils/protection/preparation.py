@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import platform
 import shutil
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 
@@ -18,7 +19,7 @@ from ..vault import approle
 from ..vault.client import VaultClient
 from ..vault.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
 from ..vault.products import OPENBAO
-from . import access, log_archive, own_connection, proof
+from . import access, log_archive, moves, own_connection, proof
 from .access import Logins
 from .declaration import Options
 from .former_hosts import plan_cleanup
@@ -76,7 +77,8 @@ class Preparation:
         # This raises the errors of the roles' variables and of the kit, before anything is changed.
         work = self._describe(plan, logins, plan.protection.logins_since)
         weakenings = self._list_weakenings(plan, work)
-        self._run.say(plan.describe(weakenings))
+        former = [StoreSpec(store).label for store in work.controller.former_stores]
+        self._run.say(plan.describe(weakenings, former))
         if self._run.check_mode:
             return work
         if weakenings:
@@ -262,6 +264,7 @@ class Preparation:
             nodes=[host.name for host in run.nodes],
             agents=[host.name for host in run.agents],
             notes=list(plan.iter_notes()),
+            former_stores=self._list_former_stores(plan, hosts, job),
         )
         if job and not job.applies:
             controller.notes.append(job.describe_next_step())
@@ -275,6 +278,12 @@ class Preparation:
             proof=self._describe_proof(plan, logins[RESTORE_TEST], logins_since),
             controller=controller,
         )
+
+    def _list_former_stores(self, plan: Plan, hosts: Mapping[str, HostPlan], job: CronJob | None) -> list[Options]:
+        current = list(plan.answers.stores)
+        for agent in (job, *(host.agent for host in hosts.values())):
+            current += agent.settings.destinations if agent else []
+        return moves.list_former(StoreChoice(plan.run, self.interview).list_earlier(), current)
 
     def _describe_cronjob(self, plan: Plan, logins: Logins) -> CronJob:
         target, connection = plan.answers.target, self._reader.admin.connection

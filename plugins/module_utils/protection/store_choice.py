@@ -58,6 +58,10 @@ class StoreChoice:
             stores[0] = stores[0].without(CREDENTIALS)
         return stores
 
+    def list_earlier(self) -> list[StoreSpec]:
+        """Return the stores of the installed agents, and then those of the kit."""
+        return self._installed + self.in_kit
+
     def find(self) -> list[StoreSpec]:
         """Return the stores, buckets first."""
         stores: list[StoreSpec] = []

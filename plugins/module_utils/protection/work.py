@@ -119,6 +119,7 @@ class ControllerPlan:
         notes: lines for the user.
         nodes, agents: the hosts with a running server, and those with a snapshot agent.
         kit_before: the fingerprint of the kit before this run, or {} if it is new.
+        former_stores: the stores that get no more backups after this run.
     """
 
     kit: Options
@@ -132,6 +133,7 @@ class ControllerPlan:
     nodes: list[str] = field(default_factory=list)
     agents: list[str] = field(default_factory=list)
     kit_before: dict[str, str] = field(default_factory=dict)
+    former_stores: list[Options] = field(default_factory=list)
 
 
 @dataclass(frozen=True, repr=False)

@@ -63,7 +63,8 @@ def test_the_environment_wins_only_over_the_kits_own_ca(kit, variables, monkeypa
 @pytest.mark.parametrize(
     ("changes", "is_outdated"),
     [
-        ({"variables": {**REQUEST.variables, "vault_recovery_rpo": 60}}, False),
+        ({"variables": {**REQUEST.variables, "vault_recovery_rpo": 60}}, True),
+        ({"audit_logs": ["/var/log/audit.log"]}, False),
         ({"variables": {"vault_recovery_store": {**STORE, "secret_key": "rotated"}}}, True),
         ({"variables": {**REQUEST.variables, "vault_recovery_ca_cert": CERTIFICATE}}, True),
         ({"hosts": {"vault-1": {"vault_api_addr": "https://new:8200"}}}, True),

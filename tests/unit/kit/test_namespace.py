@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content i
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import helm
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import saved_namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves, saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import record, release
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import takeover as pod_takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import Attachments
@@ -315,5 +315,5 @@ def test_the_release_of_a_rehearsal_does_not_pass_for_the_chart(cluster):
 def test_without_a_job_the_controller_records_the_kit(kit, tmp_path):
     store = {"type": "filesystem", "path": str(tmp_path)}
     described = record.describe(namespace.read_namespace(kit), {"id": "vault-0:8201"})
-    assert [record.write_from_controller([store], described) for _run in range(2)] == [(True, []), (False, [])]
+    assert [moves.write_from_controller([], [store], described) for _run in range(2)] == [(True, []), (False, [])]
     assert read_kit_record(open_store(store)).versions == ["2.0.0"]

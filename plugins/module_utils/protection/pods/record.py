@@ -6,20 +6,16 @@
 from __future__ import annotations
 
 import json
-import time
-from collections.abc import Sequence
 
 from ...base.errors import CustodesError
-from ...catalog.kit_record import describe_kit, write_everywhere
+from ...base.untrusted import DataError, load_json, sanitize
 from ...kit.namespace import SavedNamespace
 from ...kit.servers import SavedServers
 from ...net.kubectl import Kubectl
-from ...stores import open_store
 from .. import saved_servers
 from ..declaration import Options
+from ..moves import NO_RECORD
 from . import job
-
-_WARNING = "Warning: Cannot record the kit in the store, so assess_vault may misjudge it until protect_vault succeeds."
 
 
 def observe(login: Options, *, may_log_in: bool) -> tuple[str, dict[str, str]]:
@@ -40,16 +36,8 @@ def write_with_job(kubectl: Kubectl, record: Options) -> tuple[bool, list[str]]:
     """Return whether a store has changed, and warnings. With a cloud identity, only a pod can write to the stores."""
     arguments = ["kit-record", f"--record={json.dumps(record)}"]
     try:
-        changed = job.run_agent(kubectl, arguments, r'\{"changed": (true|false)', "has not written the record")
-    except CustodesError as error:
-        return False, [f"{_WARNING} {error}"]
-    return changed == "true", []
-
-
-def write_from_controller(stores: Sequence[Options], record: Options) -> tuple[bool, list[str]]:
-    """Return the same as `write_with_job`, for a run that may not start a Job."""
-    try:
-        has_changed, problems = write_everywhere(map(open_store, stores), describe_kit(**record), time.time())
-    except CustodesError as error:
-        has_changed, problems = False, [str(error)]
-    return has_changed, [f"{_WARNING} {problem}" for problem in problems]
+        line = job.run_agent(kubectl, arguments, r'(\{"changed": .*)', "has not written the record")
+        answer = sanitize(load_json(line), {"changed": int, "warnings": [str]})
+    except (CustodesError, DataError) as error:
+        return False, [f"{NO_RECORD} {error}"]
+    return bool(answer["changed"]), answer["warnings"]

@@ -14,7 +14,7 @@ from ..restore import lease_steps
 from ..restore.decide import RESTORE
 from ..restore.progress import RestoreRun
 from ..restore.steps import Step as RestoreStep
-from .progress import NamespaceRun, RebuildRun
+from .progress import KitRun, NamespaceRun, RebuildRun
 from .steps import Step
 from .takeover_steps import has_built_hosts
 
@@ -22,6 +22,8 @@ from .takeover_steps import has_built_hosts
 def decide(context: Context) -> BaseStep | None:
     """Return the restore's next step, unless a step of this package comes before it."""
     step = RESTORE.decide(context)
+    if step in (RestoreStep.ASK_AGE_KEY, RestoreStep.CHOOSE) and _checks_kit(context):
+        return Step.CHECK_KIT
     if step is RestoreStep.INSPECT:
         steps = _before_pods(context) if context.journal.get(NamespaceRun).kit else _before_restore(context)
         return next(skip_passed(steps, context.run.done), step)
@@ -42,6 +44,8 @@ def _before_restore(context: Context) -> Iterator[Step]:
             yield Step.ASK_FOR_PLAN
             yield Step.PLAN_SERVERS
         yield Step.ASK_PURPOSE
+    if _asks_about_kit(context):
+        yield Step.ASK_OLD_KIT
     if _moves_backups(context):
         yield Step.ASK_TAKEOVER_KEYS
     if progress.reports and not context.run.check_mode:
@@ -61,6 +65,8 @@ def _before_pods(context: Context) -> Iterator[Step]:
             yield Step.ASK_TO_INSTALL
     if not context.run.check_mode:
         yield Step.ASK_PURPOSE
+    if _asks_about_kit(context):
+        yield Step.ASK_OLD_KIT
     if _moves_backups(context):
         yield Step.ASK_TAKEOVER_KEYS
     if installs:
@@ -95,6 +101,19 @@ def _after_restore(context: Context) -> Iterator[Step]:
         yield Step.TAKE_OVER
         if context.state.get("has_incomplete_takeover") and has_built_hosts(context):
             yield Step.LEAVE_NOTE
+
+
+def _checks_kit(context: Context) -> bool:
+    settings = context.settings
+    # Even with a snapshot file, a takeover installs the kit's settings.
+    has_kit_store = settings.store and context.journal.get(KitRun).edition
+    return bool(settings.from_store or has_kit_store) and Step.CHECK_KIT.is_ahead(context.run.done)
+
+
+def _asks_about_kit(context: Context) -> bool:
+    may_be_production = context.takes_over is not False and not context.run.check_mode
+    is_undecided = not context.journal.may_have_changed_nodes()
+    return context.journal.get(KitRun).is_old and may_be_production and is_undecided
 
 
 def _moves_backups(context: Context) -> bool:

@@ -64,6 +64,14 @@ class RebuildRun(Stored):
 
 
 @dataclass
+class KitRun(Stored):
+    """`edition` has the fields of the kit's `Edition`, or is empty outside of a kit."""
+
+    edition: dict[str, Any] = field(default_factory=dict)
+    is_old: bool = False
+
+
+@dataclass
 class NamespaceRun(Stored):
     """It is empty unless the nodes are pods, and the kit has a `SavedNamespace`, which describes the other fields.
 
