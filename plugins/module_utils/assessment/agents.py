@@ -103,7 +103,9 @@ def _check_elector(estate: Estate, elector: Elector) -> Finding | None:
     host, fixes = _find_host(estate, elector), estate.fixes
     role = "leader" if elector == _find_leader(estate) else "node"
     subject = f"The {role} {elector.id} ({elector.host})"
-    impact = "Without an agent there, no backup runs while it leads."
+    has_snapshots = not all(agent.is_leader_only for agent in _list_agents(estate))
+    loss = "no log is archived" if has_snapshots else "no backup runs"
+    impact = f"Without an agent there, {loss} while it leads."
     if host is None:
         message = f"{subject} matches no host of the inventory, so no agent was seen on it. {impact}"
         return Finding("agent_missing", message, fixes.protect_new_nodes())
@@ -111,7 +113,7 @@ def _check_elector(estate: Estate, elector: Elector) -> Finding | None:
         message = f"{subject} may have no agent: none could be read on {host.name}. {impact} {_HOW_TO_CHECK}"
         return Finding("agent_missing", message, checked=False)
     if host.timer == MISSING:
-        return Finding("agent_missing", f"{subject} has no agent. No backup runs while it leads.", fixes.protect())
+        return Finding("agent_missing", f"{subject} has no agent, so {loss} while it leads.", fixes.protect())
     if estate.requires_log and host.archiver not in _ACTIVE:
         message = f"{subject} archives no log while it leads: that service is {host.archiver}."
         return Finding("log_archiver_missing", message, fixes.protect())

@@ -45,12 +45,17 @@ def shares_match(key_shares: Sequence[str], key_check: str) -> bool | None:
 
 def decrypt_root_key(key_shares: Sequence[str], ciphertext: bytes) -> bytes | None:
     """Return the root key, or None if the key shares do not decrypt it. Raises ImportError without cryptography."""
+    text = decrypt_with_shares(key_shares, ciphertext)
+    return base64.b64decode(text[2:-2]) if text and len(text) == len(_TEMPLATE) else None
+
+
+def decrypt_with_shares(key_shares: Sequence[str], ciphertext: bytes) -> bytes | None:
+    """Return a value that a Shamir seal has encrypted, or None for other key shares. Raises ImportError."""
     try:
         key = _combine(list({_decode(share.strip()) for share in key_shares}))
     except ValueError:
         return None
-    text = _decrypt(key, ciphertext, None)
-    return base64.b64decode(text[2:-2]) if text and len(text) == len(_TEMPLATE) else None
+    return _decrypt(key, ciphertext, None)
 
 
 def opens_entry(root_key: bytes, name: bytes, value: bytes) -> bool:

@@ -199,7 +199,7 @@ def from_exception(
             f"{label}: connected, but no response within {read:g} s. Check the server's load and log, and "
             "its access to the seal's key. If it is only slow, try again. "
             "If you call the module directly, you can increase its timeout option."
-        ), False
+        ).with_code(Code.NO_RESPONSE), False
     return VaultUnreachableError(
         f"{label}: the connection was lost ({_get_root_cause(causes)}). Check the server's log around this time."
     ), False

@@ -3,14 +3,18 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test the replacement of a node with simulated hosts and a simulated cluster. tests/rebuild has real ones."""
 
+import base64
 from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    Code,
     RecoveryError,
     VaultApiError,
     VaultPermissionError,
+    VaultUnreachableError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.formats.protobuf import encode_field
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
@@ -20,10 +24,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebu
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import RebuildRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.replace import membership, survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from unit.recovery.test_rebuild import IP, SERVER, answer
 
 URLS = {"a": "http://192.0.2.1:8200", "b": "http://192.0.2.2:8200"}
 PLUGIN = {"kind": "large", "path": "/plugin", "sha256": "later", "size": 1, "machine": "x86_64"}
+KEY = bytes(range(32))
+SHARES = [bytes([*(byte ^ x for byte in KEY), x]).hex() for x in (1, 2)]
+"""Points of the polynomial KEY + x."""
+MISTYPED = f"f{SHARES[1][1:]}"
 
 
 class Cluster:
@@ -37,10 +46,13 @@ class Cluster:
         self.saved, self.plan = SERVER, {}
         self.has_leader = self.may_remove = self.reaches_leader = True
         self.applied, self.returning, self.takeover_problem, self.other_holder = 9, set(), "", None
+        self.seal, self.shares, self.responding = "awskms", [], set()
+        self.challenge = bytes(12) + AESGCM(KEY).encrypt(bytes(12), bytes(16), None)
 
     def status(self, client, path):
         is_leader = self.has_leader and client.connection.url == URLS["a"]
-        body = {"initialized": True, "sealed": False, "cluster_id": self.id, "version": self.version, "type": "awskms"}
+        body = {"initialized": True, "sealed": False, "cluster_id": self.id, "version": self.version}
+        body |= {"type": self.seal, "t": 2, "n": 3}
         body |= {"leader_address": URLS["a"], "raft_committed_index": 9, "raft_applied_index": self.applied}
         return 200 if is_leader or "health" not in path else 429, body
 
@@ -48,6 +60,8 @@ class Cluster:
         if path.endswith("/configuration"):
             servers = [{"node_id": name, "address": address, "voter": True} for name, address in self.peers.items()]
             return {"config": {"servers": servers}}
+        if path.endswith("/challenge"):
+            return {"data": {"challenge": base64.b64encode(encode_field(1, self.challenge)).decode()}}
         if path.endswith("/state"):
             servers = {name: {"healthy": name in self.healthy, "status": "voter"} for name in self.peers}
             return {"healthy": False, "servers": servers}
@@ -68,7 +82,9 @@ class Cluster:
             self.peers[self.new] = f"{IP}:8201"
             self.healthy |= {self.new, *self.returning}
         lock = {"locked": True, "other_holder": self.other_holder, "path": "/lock"}
-        responses = [{"reachable": self.reaches_leader, "problem": "timeout"}]
+        reachable = {URLS["a"], *self.responding} if self.reaches_leader else ()
+        urls = operation["options"].get("urls", ())
+        responses = [{"url": url, "reachable": url in reachable, "sealed": None, "problem": "timeout"} for url in urls]
         return {"item": operation, "server": self.today, "responses": responses, "requests": [], "lock": lock, **lock}
 
     def open(self, confirm, check):
@@ -77,7 +93,7 @@ class Cluster:
         settings = Settings(str(self.directory / "run"), "latest", hosts=hosts, store=store, auth={"token": "of-kit"})
         settings = replace(settings, replaces_node=True, replace_confirm=confirm, redundancy_timeout=0)
         result = {"problem": self.takeover_problem, "notes": [], "snapshot": "one.snap"}
-        settings = replace(settings, has_takeover_keys=True, takeover_result=result)
+        settings = replace(settings, has_takeover_keys=True, takeover_result=result, key_shares=self.shares)
         answers = []
         for host in hosts:
             state = self.state if host.name == self.new else "running"
@@ -85,7 +101,7 @@ class Cluster:
             answers.append({"item": {"host": host.name}, "host": {"server": {"node_id": self.node_ids.get(host.name)}}})
         rebuild, kit = RebuildRun({"a": self.saved}), survey.Kit("prod", {}, has_second_site=False)
         settings, progress = survey.accept_hosts(settings, kit, rebuild, answers, {self.new: {}})
-        context = opening.start(settings, Terminal(self.shown.append, print), check)
+        context = opening.start(settings, Terminal(self.shown.append, self.shown.append), check)
         context.journal.put(rebuild)
         context.journal.put(progress)
         return context
@@ -191,3 +207,44 @@ def test_a_voter_without_an_agent_fails_the_run_and_the_next_run_leaves_its_serv
     cluster.takeover_problem = ""
     assert cluster.run("c") == ""
     assert sorted(cluster.changes) == ["install", "remove c", "start"]
+
+
+@pytest.mark.parametrize("check", [False, True])
+@pytest.mark.parametrize("second", [[MISTYPED], [SHARES[1][:-9]], [SHARES[0]], []])
+def test_wrong_repeated_or_too_few_shares_stop_a_run_before_its_first_change(cluster, second, check):
+    cluster.seal, cluster.shares = "shamir", [SHARES[0], *second]
+    error = cluster.run("c", check=check)
+    assert "key share" in error
+    assert not any(share in error for share in cluster.shares)
+    assert cluster.changes == []
+
+
+@pytest.mark.parametrize(("shares", "check"), [(SHARES, False), ([*SHARES, MISTYPED], False), ([], True)])
+def test_only_the_shares_that_the_new_node_gets_must_fit(cluster, shares, check):
+    cluster.seal, cluster.shares = "shamir", shares
+    assert cluster.run("c", check=check) == ""
+
+
+def test_the_plan_and_the_run_report_shares_that_cannot_be_tested(cluster):
+    cluster.seal, cluster.shares, cluster.challenge = "shamir", SHARES, b"another format"
+    assert cluster.run("c") == ""
+    assert sum("CANNOT be tested" in text for text in cluster.shown) == 2
+
+
+def test_the_error_for_a_hanging_server_guesses_no_cause(cluster, monkeypatch):
+    def hang(*_arguments):
+        raise VaultUnreachableError("Check the load.").with_code(Code.NO_RESPONSE)
+
+    monkeypatch.setattr(membership, "unseal_node", hang)
+    cluster.seal, cluster.shares = "shamir", SHARES
+    error = cluster.run("c")
+    assert "journalctl" in error
+    assert "load" not in error
+
+
+@pytest.mark.parametrize("responding", [set(), {"http://c:8200"}, {"https://c:8201"}])
+def test_the_plan_shows_which_lost_peer_still_responds(cluster, responding):
+    cluster.responding, cluster.peers["d"] = responding, "d:8201"
+    assert cluster.run(check=True) == ""
+    removals = [line for line in "\n".join(cluster.shown).splitlines() if "REMOVE" in line]
+    assert ["STILL RESPONDS" in line for line in removals] == [bool(responding), False]

@@ -33,12 +33,12 @@ def _replace(context: Context) -> Iterator[Step]:
         yield Step.GET_PROGRAMS
     yield Step.PLAN
     if context.run.check_mode:
-        yield Step.END_WITH_PLAN
+        yield from (Step.CHECK_KEY_SHARES, Step.END_WITH_PLAN)
         return
     yield from (Step.CONFIRM, Step.ASK_SECRETS)
     if lacks_key_shares(context.run, context.settings):
         yield Step.ASK_KEY_SHARES
-    yield from (Step.COUNT_KEY_SHARES, Step.ASK_TAKEOVER_KEYS, Step.LOCK)
+    yield from (Step.CHECK_KEY_SHARES, Step.ASK_TAKEOVER_KEYS, Step.LOCK)
     if installs:
         yield from (Step.INSTALL, Step.REMOVE_BLOCKING, Step.START)
     yield from (Step.JOIN, Step.REMOVE_LOST, Step.TAKE_OVER, Step.FINISH)

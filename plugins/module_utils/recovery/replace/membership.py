@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 
-from ...base.errors import RecoveryError, VaultApiError, VaultError, VaultUnreachableError
+from ...base.errors import Code, RecoveryError, VaultApiError, VaultError, VaultUnreachableError
 from ...vault.audit import list_audit_logs
 from ...vault.client import VaultClient
 from ...vault.cluster import read_cluster, wait_for
@@ -182,7 +182,7 @@ def join(context: Context) -> None:
         for problem in join_empty_nodes(leader, [node], timeout, address=leader.connection.url):
             context.warn(f"{problem} The leader is {leader.connection.url}.")
         if context.run.key_threshold:
-            unseal_node(context, node.connection.url, None)
+            _unseal(context, node.connection.url)
         _await_service(node, timeout)
         _await_vote(context, node)
     except (VaultError, RecoveryError) as error:
@@ -194,6 +194,20 @@ def join(context: Context) -> None:
             "list it as a peer."
         ) from error
     context.record("Join the new node", node_id=host)
+
+
+def _unseal(context: Context, url: str) -> None:
+    """A server whose join fails does not answer its last key share, so the usual advice for a timeout would mislead."""
+    try:
+        unseal_node(context, url, None)
+    except VaultUnreachableError as error:
+        if error.cause is not Code.NO_RESPONSE:
+            raise
+        raise RecoveryError(
+            f"Cannot unseal {url}: it has accepted the connection, but has not answered within "
+            f"{context.connection(url).timeout:g} s. Unless 'operator raft list-peers' lists it, restart its server "
+            "before you run the playbook again."
+        ) from error
 
 
 def _await_service(node: VaultClient, timeout: float) -> None:

@@ -13,30 +13,33 @@ from ...node.saved_server import SavedServer, select
 from ...pki.own_pki import check_permission
 from ...vault.products import parse_version
 from ..engine.context import Context
-from ..engine.operations import list_problems, on_hosts, on_nodes
+from ..engine.operations import list_problems, on_hosts, on_nodes, read_ca
 from ..engine.run import Operation
 from ..rebuild import plan_steps
 from ..rebuild.progress import RebuildRun
 from ..rebuild.questions import list_open_needs
 from ..rebuild.survey import plan_servers
-from . import membership, questions
+from . import key_shares, lost_peers, membership, questions
 from .progress import ReplaceRun
 
 
 def request_checks(context: Context) -> list[Operation]:
-    """Ask the leader's host for today's server, and the new host whether it reaches the leader."""
+    """Ask for the leader's server, whether the new host reaches the leader, and whether the lost peers respond."""
     progress = context.journal.get(ReplaceRun)
     server = context.journal.get(RebuildRun).plans[context.run.hosts[progress.leader]]["server"]
     job = {"service": "", "port": server["port"], "audit_logs": progress.audit_logs, "agent_name": ""}
     capture = on_nodes(context, [progress.leader], "rebuild", step="capture", **job)
-    return capture + on_hosts(context, [progress.host], "query", urls=[progress.leader])
+    hosts = [progress.host, context.run.hosts[progress.leader]]
+    urls = [progress.leader, *lost_peers.list_probes(progress)]
+    return capture + on_hosts(context, hosts, "query", urls=urls, ca_certificates=read_ca(context))
 
 
 def choose_server(context: Context) -> None:
     """Plan the server of the new host, and refuse one that could not take over from the leader."""
     progress, rebuild = context.journal.get(ReplaceRun), context.journal.get(RebuildRun)
-    capture, query = context.answers
-    _check_route(progress, query)
+    capture, from_new_host, from_leader = context.answers
+    lost_peers.note_probes(progress, [from_new_host, from_leader])
+    _check_route(progress, from_new_host)
     _follow_leader(context, capture)
     rebuild.plans = {progress.host: plan_servers(rebuild, is_seal_lost=False)[progress.host]}
     rebuild.reports = {progress.host: rebuild.reports[progress.host]}
@@ -51,7 +54,7 @@ def choose_server(context: Context) -> None:
 def _check_route(progress: ReplaceRun, query: Mapping[str, Any]) -> None:
     if problem := list_problems([query]):
         raise RecoveryError(f"Cannot test the connection to the leader. {problem}")
-    (response,) = query["responses"]
+    response = query["responses"][0]
     if not response["reachable"]:
         raise RecoveryError(
             f"Cannot reach the leader {progress.leader} from {progress.host}: {response['problem']}. The new host must "
@@ -107,7 +110,10 @@ def plan(context: Context) -> None:
 
 def _iter_plan(context: Context) -> Iterator[str]:
     progress, rebuild = context.journal.get(ReplaceRun), context.journal.get(RebuildRun)
-    removals = {one: f"  - REMOVE the peer {one} ({address}) permanently." for one, address in progress.lost.items()}
+    removals = {
+        one: f"  - REMOVE the peer {one} ({address}) permanently. {progress.signs_of_life[one]}"
+        for one, address in progress.lost.items()
+    }
     if rebuild.installs:
         yield from plan_steps.iter_installations(rebuild)
     if rebuild.own_pki and questions.signs_certificate(context):
@@ -120,7 +126,7 @@ def _iter_plan(context: Context) -> Iterator[str]:
     if paths := questions.describe_permissions(context):
         yield f"  - The run needs a token that may update {paths}."
     if context.run.key_threshold:
-        yield f"  - The run needs {context.run.key_threshold} unseal key shares."
+        yield f"  - The run needs {context.run.key_threshold} unseal key shares. {key_shares.describe_test(context)}"
 
 
 def check_answers(context: Context) -> None:

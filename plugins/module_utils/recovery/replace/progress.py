@@ -21,6 +21,7 @@ class ReplaceRun(Stored):
         leader, version, audit_logs: the leader's address, its version, and the files of its audit devices.
         lost: the Raft address of each peer that this run removes, by its ID.
         blocking: those of `lost` that have the ID or the address of the new node.
+        signs_of_life: for each of `lost`, the plan's sentence on whether it still responds.
     """
 
     host: str = ""
@@ -31,3 +32,4 @@ class ReplaceRun(Stored):
     audit_logs: list[str] = field(default_factory=list)
     lost: dict[str, str] = field(default_factory=dict)
     blocking: list[str] = field(default_factory=list)
+    signs_of_life: dict[str, str] = field(default_factory=dict)

@@ -12,8 +12,7 @@ from ..quorum.preflight_steps import request_locks
 from ..rebuild import takeover_steps
 from ..rebuild.host_steps import await_start, request_install, request_start
 from ..rebuild.questions import list_for_program
-from ..restore.preflight_steps import count_key_shares
-from . import end_steps, host_steps, membership, plan_steps, questions
+from . import end_steps, host_steps, key_shares, membership, plan_steps, questions
 
 
 class Step(BaseStep):
@@ -26,11 +25,11 @@ class Step(BaseStep):
     ASK_AGE_KEY = Work(2, need=prompts.AGE_KEY)
     GET_PROGRAMS = Work(2, plan_steps.get_programs)
     PLAN = Work(2, plan_steps.plan, Interview(list_for_program))
-    END_WITH_PLAN = Work(2, discard)
     CONFIRM = Work(2, questions.check_consent, Interview(questions.list_for_consent))
     ASK_SECRETS = Work(2, plan_steps.check_answers, Interview(questions.list_for_secrets))
     ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES._replace(task="ask_unseal_shares"))
-    COUNT_KEY_SHARES = Work(2, count_key_shares)
+    CHECK_KEY_SHARES = Work(2, key_shares.check)
+    END_WITH_PLAN = Work(2, discard)
     ASK_TAKEOVER_KEYS = Work(2, need=takeover_steps.KEYS)
     LOCK = Work(2, host_steps.lock, OnHosts("Lock the nodes", request_locks))
     INSTALL = Work(3, host_steps.note_install, OnHosts("Install the server", request_install))
