@@ -161,7 +161,7 @@
 
     - name: Show the differences
       ansible.builtin.debug:
-        msg: "{{ [heading] + ignored + snapshot.warnings + snapshot.rejected + __vault_secrets_comparison.table + [files] }}"
+        msg: "{{ [heading] + ignored + snapshot.warnings + __vault_secrets_comparison.table + [files] }}"
       vars:
         snapshot: "{{ __vault_secrets_comparison.snapshot }}"
         heading: "The live cluster {{ __vault_secrets_comparison.cluster.name }}, compared with {{ snapshot.replay.recovered_to | default(snapshot.name) }}:"

@@ -17,6 +17,7 @@ from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.merge import drop_role_defaults
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import read_deployed
@@ -114,5 +115,5 @@ def _read_back(options: StoreSpec, snapshot: str) -> str:
         return hide(f"The controller cannot read it back. {error}", dict(options), [])
     # Not through base/: the directory is new and private.
     with tempfile.TemporaryDirectory(prefix="custodes-") as directory:
-        fetch([store], snapshot, Path(directory), 1, datetime.now(timezone.utc))
+        fetch([store], Request.named(snapshot), Path(directory), 1, datetime.now(timezone.utc))
     return f"The controller has read it back from {store.label}, and verified it."

@@ -129,6 +129,14 @@ restore_test:
   returned: success
   type: dict
   sample: {result: passed, tested_at: "2026-11-24T04:00:00+00:00", seconds: 14, problem: ""}
+passed_over:
+  description: States that have, or may have, newer writes than the chosen one, with the reason. The fields are in
+    C(docs/reference/recovery-record.md).
+  returned: when there are any
+  type: list
+  elements: dict
+  version_added: 1.4.0
+  sample: [{name: prod-20261124T023000Z.snap, reason: flagged, request: prod-20261124T023000Z.snap}]
 rekey:
   description: Warning that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
     a key change.
@@ -158,8 +166,8 @@ from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.service_paths import is_exposed
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import require_one_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import find
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import require_one_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
@@ -178,7 +186,7 @@ def main() -> None:
         options = module.params
         found = find(Path(options["path"]), options["candidates"], datetime.now(timezone.utc), options["seal_type"])
         require_one_cluster(found, options["candidates"])
-        for warning in found.warnings:
+        for warning in found.list_warnings():
             module.warn(warning)
         try:
             exposed = is_exposed(str(found.path))

@@ -183,6 +183,14 @@ log_notes:
   type: list
   elements: str
   sample: ["The log in /var/backups/vault was not authenticated."]
+passed_over:
+  description: States that have, or may have, newer writes than the chosen one, with the reason. The fields are in
+    C(docs/reference/recovery-record.md).
+  returned: when there are any
+  type: list
+  elements: dict
+  version_added: 1.4.0
+  sample: [{name: prod-20261124T023000Z.snap, reason: flagged, request: prod-20261124T023000Z.snap}]
 rekey:
   description: Warning that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
     a key change.
@@ -203,8 +211,8 @@ key_counts:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import fetch_state
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
@@ -228,15 +236,13 @@ def main() -> None:
         stores = [open_store(store) for store in options["stores"]]
         fetched = fetch_state(
             stores,
-            options["name"],
+            Request.parse(options["name"]),
             prepare_dest(options["dest"], module.check_mode),
             options["candidates"],
             module.check_mode,
             options["seal_type"],
         )
-        for store in fetched.unreachable:
-            module.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
-        for warning in fetched.warnings:
+        for warning in fetched.list_warnings():
             module.warn(warning)
         # Ansible ends the play if the earlier key `unreachable` is not empty.
         return with_earlier_keys(fetched.to_dict(), {} if fetched.unreachable else RESULTS["vault_snapshot_fetch"])

@@ -23,6 +23,7 @@ from unittest.mock import patch
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from benchmarks._measure import BenchmarkError, Cost, Row, main, note, vault_version
 from lab import Lab
@@ -64,7 +65,7 @@ def measure_size(lab: Lab, cluster: VaultCluster, count: int) -> Iterator[tuple[
     store, retention = open_store(options), {"max_age_days": (count - 0.5) / 96, "min_count": 7}
     for title, step in (
         ("a backup", lambda: back_up(lab, cluster, {**options, "retention": retention}, now)),
-        ("latest", lambda: fetch([store], "latest", lab.directory / f"{count}.snap", 3, now)),
+        ("latest", lambda: fetch([store], NEWEST, lab.directory / f"{count}.snap", 3, now)),
     ):
         with patch.object(type(store), "read_manifest", autospec=True, side_effect=type(store).read_manifest) as read:
             start, cpu = time.perf_counter(), time.process_time()

@@ -11,6 +11,7 @@ from functools import partial
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.tampering import fetch_despite_tampering
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, build_manifest
@@ -46,7 +47,9 @@ class Bucket:
         self.s3.delete_object(Bucket=self.name, Key=f"{PREFIX.strip('/')}/{name}")
 
     def choose(self, name="latest"):
-        fetch_from = partial(fetch, name=name, dest=self.directory, candidates=3, now=datetime.now(timezone.utc))
+        fetch_from = partial(
+            fetch, request=Request.parse(name), dest=self.directory, candidates=3, now=datetime.now(timezone.utc)
+        )
         return fetch_despite_tampering([open_store(self.options)], fetch_from)
 
 

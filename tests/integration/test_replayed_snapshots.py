@@ -11,7 +11,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.seal_check import check_seal
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, VaultApiError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time, parse_time
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import fetch_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test, single_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
@@ -24,7 +25,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from lab import archives
 from lab.disasters import start_worlds
-from lab.processes import wait_for
 from lab.recovery import Recovery, kill
 from lab.restored import create_login, node_options
 
@@ -47,9 +47,6 @@ def world(worlds, tmp_path):
 
 def begin(world):
     manifest = world.backed_up().snapshot
-    # The server rounds the time in the header, and a request for an earlier moment skips the snapshot.
-    latest_date = round(time.time())
-    wait_for("the snapshot's date is in the past", lambda: time.time() > latest_date)
     member = Member(manifest["name"], manifest["sha256"], manifest["index"], parse_time(manifest["taken_at"]))
     return open_archive(open_store(world.store)).begin(member, 1, 10)
 
@@ -69,7 +66,7 @@ def test_the_seal_checks_the_base_and_a_resumed_run_keeps_its_choice(world, tmp_
     write(world, chain, "first")
     world.cluster.client().write("kv1/later", value="second")
     late = NodeLog(world.cluster.nodes[0].data).read(chain.index, 2**24)
-    found = fetch_state([open_store(world.store)], "latest", tmp_path, 3)
+    found = fetch_state([open_store(world.store)], NEWEST, tmp_path, 3)
     leader = VaultClient(world.connection, world.origin.root_token)
     check_seal(leader, found.base.path, found.base.info.sha256, 30)
     check_seal(leader, found.path, found.info.sha256, 30, only_key=True)
@@ -106,7 +103,7 @@ def test_the_restore_test_single_secrets_and_the_escrow_have_the_last_write(lab,
         restore_test.Settings([store], node, ["kv1/later"], 50, tmp_path / "report", None), os.environ
     )
     assert report["result"] == "passed", report
-    assert fetch_state([store], report["snapshot"], tmp_path, 1).restore_test["result"] == "passed"
+    assert fetch_state([store], Request.parse(report["snapshot"]), tmp_path, 1).restore_test["result"] == "passed"
 
     write(world, chain, "mistake")
     live = VaultClient(world.connection, world.origin.root_token)

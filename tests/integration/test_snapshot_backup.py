@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import Store, StoredSnapshot
@@ -307,7 +308,7 @@ def _list_rejected(run: BackupJob) -> list[dict[str, str]]:
     """Return the snapshots that are skipped when the latest snapshot is fetched from the bucket."""
     directory = Path(run.config["state_directory"]) / "fetched"
     directory.mkdir(exist_ok=True)
-    return fetch(run.stores[1:], "latest", directory, 1, datetime.now(timezone.utc)).rejected
+    return fetch(run.stores[1:], NEWEST, directory, 1, datetime.now(timezone.utc)).rejected
 
 
 def test_unavailable_optional_destination_is_a_warning(run: BackupJob) -> None:
@@ -561,10 +562,10 @@ def test_flags_the_snapshot_of_a_reinitialized_vault(run: BackupJob, disposable:
     assert report.snapshot is not None
     for names, old in zip(run.names, before):
         assert set(names) == {*old, report.snapshot["name"]}
-    fetched = fetch(run.stores, "latest", tmp_path, 1, datetime.now(timezone.utc))
+    fetched = fetch(run.stores, NEWEST, tmp_path, 1, datetime.now(timezone.utc))
     assert fetched.copy.entry.name == good["name"]
     assert [snapshot["name"] for snapshot in fetched.rejected] == [report.snapshot["name"]] * 2
-    by_name = fetch(run.stores, report.snapshot["name"], tmp_path, 1, datetime.now(timezone.utc))
+    by_name = fetch(run.stores, Request.parse(report.snapshot["name"]), tmp_path, 1, datetime.now(timezone.utc))
     assert "is flagged" in by_name.warnings[0]
     accepted = run.run(vault=_as_root(disposable), accept_flagged=True)
     assert accepted.result == "success"

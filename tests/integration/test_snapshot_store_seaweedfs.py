@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import Store
 from botocore.exceptions import ClientError
@@ -285,9 +286,9 @@ def test_snapshot_is_fetched_by_name_if_the_policy_allows_only_reading(
     store, now = make_store(s3, bucket), datetime.now(timezone.utc)
 
     with pytest.raises(FileError, match="ListObjectsV2 failed with 403 AccessDenied"):
-        fetch([store], "latest", tmp_path, 1, now)
+        fetch([store], NEWEST, tmp_path, 1, now)
     for name in (NAME, OLD):
-        fetched = fetch([store], name, tmp_path, 1, now)
+        fetched = fetch([store], Request.parse(name), tmp_path, 1, now)
         assert (fetched.path.read_bytes(), fetched.manifest is not None) == (data, name == NAME)
 
 

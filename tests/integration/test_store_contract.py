@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     StoreError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import (
     lock_store,
     unlock_store,
@@ -143,7 +144,7 @@ def test_prefix_with_a_space_stays_reachable_and_is_named_as_the_cause(options: 
 
     def find(prefix: str) -> str:
         with pytest.raises(CustodesError) as caught:
-            fetch([open_store({**options, "prefix": prefix})], "latest", tmp_path, 3, datetime.now(timezone.utc), True)
+            fetch([open_store({**options, "prefix": prefix})], NEWEST, tmp_path, 3, datetime.now(timezone.utc), True)
         return str(caught.value)
 
     put(open_store({**options, "prefix": "clean"}), SMALL)

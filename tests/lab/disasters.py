@@ -22,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.jo
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import download, restored_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
@@ -298,7 +299,7 @@ class World:
         options["read_only_paths"] = [str(self.cluster.ca_file)]
         with suppress(CustodesError), workspace(self.directory / "node") as directory:
             node = NodeOptions.from_options({**options, "key_shares": self.shares})
-            snapshot = download([open_store(self.store)], "latest", directory)
+            snapshot = download([open_store(self.store)], NEWEST, directory)
             if datetime.now(timezone.utc) - snapshot.copy.entry.taken_at > timedelta(seconds=self.objective):
                 return False
             with restored_node(node, snapshot, os.environ) as restored:

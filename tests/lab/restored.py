@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import download, restored_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
@@ -62,6 +63,6 @@ def restore(store: Path, **options: Any) -> Iterator[VaultClient]:
     """Yield a client of a node that has restored the newest snapshot in a directory."""
     node = NodeOptions.from_options(options)
     with workspace(node.directory) as directory:
-        snapshot = download([open_store({"type": "filesystem", "path": str(store)})], "latest", directory)
+        snapshot = download([open_store({"type": "filesystem", "path": str(store)})], NEWEST, directory)
         with restored_node(node, snapshot, os.environ) as restored:
             yield restored.client

@@ -18,10 +18,11 @@ from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
 from ..catalog import diff
-from ..catalog.choice import CANDIDATES, fetch_state
+from ..catalog.choice import CANDIDATES
 from ..catalog.fetch import FetchResult, describe_foreign, fetch
 from ..catalog.listing import summarize_stores
-from ..catalog.request import LATEST, PREVIOUS
+from ..catalog.request import LATEST, PREVIOUS, Request
+from ..catalog.retrieval import fetch_state
 from ..snapshot.names import cluster_in_name
 from ..stores import open_store
 from ..stores.base import Store
@@ -61,7 +62,7 @@ def _verify(stores: Sequence[Store], options: Any) -> Result:
     for store in stores:
         try:
             with _make_work_directory(options.dest) as directory:
-                fetched = fetch([store], name, directory, 1, now)
+                fetched = fetch([store], Request.parse(name), directory, 1, now)
             problems, remarks = _judge(fetched)
             notes += remarks
             copies.append(
@@ -87,10 +88,9 @@ def _fetch(stores: Sequence[Store], options: Any) -> Result:
     name, dest = (options.names or [LATEST])[0], Path(options.dest or ".").absolute()
     if (options.dest or "").endswith("/"):
         make_directory(dest)
-    fetched = fetch_state(stores, name, dest, CANDIDATES)
-    lines = [f"Skipped {one['name']} in {one['store']}: {one['problem']}" for one in fetched.rejected]
+    fetched = fetch_state(stores, Request.parse(name), dest, CANDIDATES)
+    lines = [f"Warning: {text}" for text in fetched.list_warnings()]
     lines += fetched.ignored
-    lines += [f"Warning: {text}" for text in (*(one["problem"] for one in fetched.unreachable), *fetched.warnings)]
     result = {**fetched.to_dict(), "warnings": fetched.warnings, "ok": True}
     if fetched.replay:
         return result, [*lines, f"{fetched.path} is {fetched.title}. Only a forced restore accepts it."]
@@ -101,7 +101,7 @@ def _diff(stores: Sequence[Store], options: Any) -> Result:
     # Snapshots at two URLs may have the same name.
     searched = [stores[:1], stores[1:]] if options.has_two_places else [stores, stores]
     with _make_work_directory(options.dest) as directory:
-        result = diff.compare(list(zip(searched, options.names or [PREVIOUS, LATEST])), directory)
+        result = diff.compare(list(zip(searched, map(Request.parse, options.names or [PREVIOUS, LATEST]))), directory)
     lines = [" to ".join(result["snapshots"]), *result.pop("table")]
     return {**result, "ok": True}, lines
 

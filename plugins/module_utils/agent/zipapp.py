@@ -172,6 +172,8 @@ def _read_for_pod(read: FileReader, path: str) -> bytes:
     """A pod archives no Raft log, and has no room for that code."""
     if path.startswith(("raft_log/", "backup/log_", "catalog/log_", "catalog/roll_forward.py")):
         raise FileNotFoundError(path)
+    if path == "catalog/edition.py":
+        return b"READS_LOG = False\n"
     return read(path)
 
 

@@ -13,10 +13,13 @@ from pathlib import Path
 
 from ..backup.schedule import MIN_RPO
 from ..base.times import CLOCK_TOLERANCE
+from ..catalog import passed_over
 from ..catalog.clusters import read_keys
 from ..catalog.copies import Copy
 from ..catalog.fetch import FetchResult
 from ..catalog.log_offers import Offer, list_offers
+from ..catalog.roll_forward import Goal, roll_forward
+from ..catalog.timeline import Role
 from ..raft_log.archive import name_owner, open_archive
 from ..raft_log.chain import Chain
 from ..raft_log.shipper import IDLE_SECONDS
@@ -52,21 +55,37 @@ def observe_log(
         if not is_behind or is_silent or now - started >= min(head.rpo, MIN_RPO):
             break
         sleep(1)
-    if head is None or not (offers := list_offers(found, [store], math.inf, now, lambda _warning: None)):
+    if head is None or not (offers := list_offers(found, [store], math.inf, now)):
         return None
     offer = offers[0]
     if problem := _find_problem(offer, head):
         lag = max(now - offer.reach.time, 0)
+    if stopped := _find_deletion(store, found, offer):
+        lag = max(now - stopped.moment.timestamp(), 0)
+        newer = passed_over.describe(passed_over.list_offered(stopped.to_dict())[:1])
+        problem = " ".join(["Unless an operator chooses the newer state, a recovery restores the older one.", *newer])
     log = Log(head.rpo, round(lag or 0), _get_proof_time(head, now), is_silent, problem)
     if not archive.is_authenticated:
         return replace(log, doubt=_NO_KEY)
     return replace(log, doubt=_NO_INDEX) if lag is None else log
 
 
+def _find_deletion(store: Store, found: FetchResult, offer: Offer) -> FetchResult | None:
+    """Return the recovery's state if it is from before a mass deletion.
+
+    Only a replay finds that deletion in the log. For a snapshot that was too large to read, a flagged one shows it.
+    """
+    if found.info and offer.reach.raft_index != found.info.index:
+        found = roll_forward(replace(found), [store], Goal(check=True))
+    elif offer.start.role is Role.SUCCESSOR:
+        return None
+    return found if passed_over.list_offered(found.to_dict()) else None
+
+
 def find_opened_time(copy: Copy, opens: Opens, now: float) -> float:
     """Return the time until which an escrow snapshot opens a snapshot and its log. Raises FileError."""
     found = FetchResult(copy, Path(), copy.manifest())
-    offers = list_offers(found, [copy.store], math.inf, now, lambda _warning: None)
+    offers = list_offers(found, [copy.store], math.inf, now)
     times = [offer.limit(read_keys(copy), opens).time for offer in offers if offer.archive.is_authenticated]
     return max([copy.entry.taken_at.timestamp(), *times])
 

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from ..base.errors import CustodesError, FileError, MixedClustersError, S3Error, SnapshotError
-from ..catalog.choice import CANDIDATES, choose_in_stores
+from ..catalog.choice import CANDIDATES
 from ..catalog.clusters import read_keys
 from ..catalog.copies import order, sort_newest_first
 from ..catalog.escrows import Escrow, find_best, list_escrows, locate_escrow
@@ -23,7 +23,8 @@ from ..catalog.fetch import FetchResult, preview
 from ..catalog.inventory import take_inventory
 from ..catalog.kit_record import KitRecord, read_kit_record
 from ..catalog.proven import Trial, find_escrow_proofs
-from ..catalog.request import LATEST
+from ..catalog.request import NEWEST, Request
+from ..catalog.retrieval import choose_in_stores
 from ..recovery.restore.escrow_choice import find_newest_opened, find_obstacle, find_source, predict_by_marks
 from ..snapshot.passport import get_passport
 from ..stores import open_store
@@ -82,13 +83,13 @@ def _observe_with_escrow(options: Mapping[str, Any], cluster: Cluster, now: floa
     return [own, escrow] if _may_have_escrow(escrow.backups) else [own]
 
 
-def _choose_escrow(escrows: Sequence[Escrow], cluster: Cluster, trials: Sequence[Trial], now: float) -> str:
-    """Return the name of an older escrow snapshot if it fits today's keys better than the newest one, or LATEST."""
+def _choose_escrow(escrows: Sequence[Escrow], cluster: Cluster, trials: Sequence[Trial], now: float) -> Request:
+    """Return the request for an older escrow snapshot if it fits today's keys better than the newest one, or NEWEST."""
     if isinstance(cluster.keys, Unknown):
-        return LATEST
+        return NEWEST
     today = summarize_cluster(cluster.id, cluster.name, cluster.keys, now)
     best = find_best(escrows, cluster.id, cluster.keys, find_escrow_proofs(trials, today, now))
-    return best[0].copy.entry.name if best and best[0] is not escrows[0] else LATEST
+    return Request.named(best[0].copy.entry.name) if best and best[0] is not escrows[0] else NEWEST
 
 
 def _add_opened(observed: _Observed, ordinary: Sequence[FetchResult], trials: Sequence[Trial], now: float) -> Backups:
@@ -119,7 +120,7 @@ def _may_have_escrow(folder: Backups) -> bool:
     return isinstance(snapshot, Snapshot) and snapshot.is_escrow
 
 
-def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, name: str = LATEST) -> _Observed:
+def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, request: Request = NEWEST) -> _Observed:
     store = open_store(options)
     shown = {name: options[name] for name in _SHOWN_OPTIONS if name in options}
 
@@ -130,7 +131,7 @@ def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, name: str
         return without(Unknown(f"{store.label} is not a directory on this machine."))
     moment = datetime.fromtimestamp(now, timezone.utc)
     candidates = CANDIDATES
-    fetch_from = partial(preview, candidates=candidates, now=moment, max_bytes=MAX_DOWNLOAD, name=name)
+    fetch_from = partial(preview, candidates=candidates, now=moment, max_bytes=MAX_DOWNLOAD, request=request)
     try:
         found = choose_in_stores([store], candidates, fetch_from)
     except MixedClustersError as error:
@@ -141,11 +142,10 @@ def _observe(options: Mapping[str, Any], cluster: Cluster, now: float, name: str
         # The inventory reports all failures of a listing as one error, so ask the store for the cause.
         is_refused = options["type"] == "s3" and _refuses_listing(options)
         return without(Unknown(str(error), "s3:ListBucket" if is_refused else ""))
-    rejected = [f"{one['name']}: {one['problem'].rstrip('.')}." for one in found.rejected]
     snapshot = _describe(found)
     if isinstance(snapshot, Unknown):
         return without(snapshot)
-    backups = Backups(store.label, shown, snapshot, rejected)
+    backups = Backups(store.label, shown, snapshot, found.describe_skipped())
     if not snapshot.is_escrow:
         log = _read_log(store, found, snapshot, cluster)
         backups = replace(backups, trials=read_trials(store), kit=_read_kit(store), log=log)

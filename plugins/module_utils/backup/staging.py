@@ -18,6 +18,7 @@ from ..catalog.clusters import Neighbors, Seen, advise, describe_rivals
 from ..catalog.copies import Copy, isolate_store, iter_valid_copies, list_store, sort_newest_first
 from ..catalog.fetch import fetch
 from ..catalog.lineage import Identity, Relation, identify, relate
+from ..catalog.request import Request
 from ..catalog.restore_tests import describe_damage, read_restore_test
 from ..snapshot.manifest import Manifest, remove_stale_manifest
 from ..stores import open_store
@@ -120,7 +121,7 @@ def _download(copy: Copy, manifest: Manifest, stage: FilesystemStore, now: datet
     if damage := describe_damage(read_restore_test(copy.store, copy.entry, manifest)):
         raise SnapshotError(f"{damage}.")
     if FIELD not in manifest:
-        fetch([copy.store], name, Path(stage.label, name), 1, now)
+        fetch([copy.store], Request.named(name), Path(stage.label, name), 1, now)
         return
     digest, size, start = hashlib.sha256(), 0, b""
     with new_file(Path(stage.label, name)) as file:

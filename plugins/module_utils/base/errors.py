@@ -147,6 +147,9 @@ class SecretsError(CustodesError):
 class SnapshotError(CustodesError):
     """A snapshot cannot be used. The message includes its name, the reason and the next step."""
 
+    rejected: tuple[dict[str, str], ...] = ()
+    """The copies that a failed choice has rejected, with ``name``, ``store`` and ``problem``."""
+
 
 class SnapshotCorruptError(SnapshotError):
     """The data is not a complete and valid Vault Raft snapshot."""

@@ -1,108 +1,199 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The recovery's choice of a snapshot. Everything that tests or predicts a recovery makes the same choice."""
+"""Choose the state that a request means, and name everything newer that this passes over. This is pure.
+
+The timeline lists the states of the stores, newest first. A store's snapshots without a manifest come last. search.py
+adds the snapshots to it, and roll_forward.py the archived logs. Reading a store is slow, so they examine only the
+state that `choose` returns, note the result in the timeline, and ask again.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from contextlib import suppress
-from datetime import datetime, timezone
-from pathlib import Path
+from collections.abc import Iterator, Sequence
+from enum import Enum, auto
+from typing import NamedTuple
 
-from ..base.errors import CustodesError, MixedClustersError, SnapshotError
-from ..base.times import format_time
-from ..snapshot.manifest import read_manifest, verify
-from ..stores.base import Store
-from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals, is_same_line, read_sample
-from .copies import Copy
-from .fetch import FetchResult, fetch
-from .tampering import Fetch, fetch_despite_tampering
+from ..base.times import CLOCK_TOLERANCE
+from .request import Kind, Request
 
 CANDIDATES = 3
 """The default number of snapshots to try."""
 
 
-def choose_in_stores(stores: Sequence[Store], candidates: int, fetch_from: Fetch) -> FetchResult:
-    """Return the chosen snapshot. Raises the errors of `fetch_from` and of `require_one_cluster`."""
-    return require_one_cluster(fetch_despite_tampering(stores, fetch_from), candidates)
+class Reason(Enum):
+    """Why a state is passed over. The values are public: see docs/reference/recovery-record.md."""
+
+    NOT_REQUESTED = "not_requested"
+    OTHER_SEAL = "other_seal"
+    FLAGGED = "flagged"
+    MASS_DELETION = "mass_deletion"
+    MAY_BE_LATER = "may_be_later"
+    DAMAGED = "damaged"
+    NO_MANIFEST = "no_manifest"
+    UNKNOWN_AGE = "unknown_age"
+    INVALID_NAME = "invalid_name"
+    UNREACHABLE = "unreachable"
+    LOG_UNAUTHENTICATED = "log_unauthenticated"
+    LOG_UNUSABLE = "log_unusable"
+    NEW_ROOT_KEY = "new_root_key"
 
 
-def fetch_state(
-    stores: Sequence[Store], name: str, dest: Path, candidates: int, check: bool = False, seal_type: str | None = None
-) -> FetchResult:
-    """Download a snapshot for the operator, and apply its archived log. See `fetch`."""
-    before = None
-    with suppress(CustodesError, OSError):
-        if dest.is_file() and (read_manifest(dest) or {}).get("replayed_to"):
-            before = verify(dest).sha256
-    found = require_one_cluster(
-        fetch(stores, name, dest, candidates, datetime.now(timezone.utc), check, seal_type), candidates
-    )
-    found = add_log(found, stores, name, None if found.path == dest else dest, check)
-    if found.replay and found.replay["sha256"] == before:
-        found.changed = False
-    return found
+BY_REQUEST = (Reason.NOT_REQUESTED, Reason.OTHER_SEAL)
+"""The operator has excluded such a state."""
+NEEDS_DECISION = (Reason.FLAGGED, Reason.MASS_DELETION, Reason.MAY_BE_LATER)
+"""Only the operator knows whether such a state is the right one."""
+
+_ALLOWED_BY_NAME = (Reason.FLAGGED, Reason.OTHER_SEAL)
+_NO_MANIFEST = "it is newer, but it has no manifest, so its cluster is unknown"
+_UNKNOWN_AGE = "its age is unknown, because no time can be read from a manifest or from its tar header"
 
 
-def add_log(
-    found: FetchResult, stores: Sequence[Store], name: str, directory: Path | None = None, check: bool = False
-) -> FetchResult:
-    """Return the result of `roll_forward`, or only the snapshot in the agent for pods."""
-    try:
-        from .roll_forward import Goal, roll_forward  # noqa: PLC0415 - that agent lacks this file
-    except ImportError:
-        return found
-    return roll_forward(found, stores, Goal(name, directory, check))
+class Stage(Enum):
+    """How much of a state was read."""
+
+    LISTED = auto()
+    MANIFEST = auto()
+    LOADED = auto()
 
 
-def describe_replays(*snapshots: FetchResult) -> list[str]:
-    """Return the lines about the logs in a comparison of snapshots."""
-    lines = [f"Compared {one.title}." for one in snapshots if one.replay]
-    return lines + [note for one in snapshots for note in one.log_notes]
+class State(NamedTuple):
+    """A snapshot in one store, or its archived log up to some entry. Unknown values are empty or zero.
 
-
-def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:
-    """Return the snapshot.
-
-    Raises:
-        MixedClustersError: only its age sets it apart from one of another cluster.
-        SnapshotError: a recovery has replaced its history.
+    Attributes:
+        name: the snapshot. An unreadable store has none.
+        time: the Unix time until which it has the cluster's writes.
+        reason, detail: the objection to it, as a value and for the operator.
+        request: the request that restores it despite the objection.
+        named_time: the time in the name of another tool's snapshot, which counts only if its header has none.
     """
-    if not found.alternatives:
-        return found
-    chosen = Seen.of(found.copy, {**(found.manifest or {}), "passport": found.to_dict()["passport"]})
-    if not chosen.identity.cluster_id:
-        chosen = add_passport(chosen)
-    neighbors = Neighbors(chosen, found.alternatives, candidates, _list_rejected(found))
-    if rival := neighbors.find_rival(found.seal_type):
-        raise MixedClustersError(
-            f"Cannot choose a snapshot: {describe_rivals(chosen, rival)} Request the right one by its name or path "
-            f"(in a recovery: vault_recovery_snapshot). {advise(chosen.identity, rival.identity)}"
-        )
-    _refuse_abandoned(found)
-    with suppress(ImportError):
-        from .log_offers import check_rival_log  # noqa: PLC0415 - the agent for pods lacks this file
 
-        check_rival_log(found)
-    found.warnings += neighbors.describe_predecessor()
-    found.alternatives = [copy for copy in found.alternatives if not neighbors.line.is_named_like_copy(copy.entry.name)]
-    return found
+    name: str
+    store: str
+    time: float = 0
+    raft_index: int = 0
+    is_log: bool = False
+    has_manifest: bool = True
+    stage: Stage = Stage.LISTED
+    reason: Reason | None = None
+    detail: str = ""
+    request: str = ""
+    named_time: float = 0
+    is_empty: bool = False
 
+    def reject(self, reason: Reason, detail: str, request: str = "") -> State:
+        """Return this state with an objection."""
+        return self._replace(reason=reason, detail=detail[:2000], request=request)
 
-def _refuse_abandoned(found: FetchResult) -> None:
-    for newer in read_sample(_list_rejected(found), 1):
-        restored_at = newer.identity.restored_at
-        is_damaged = not newer.manifest.get("flagged") and newer.copy.entry.name != found.copy.entry.name
-        is_own = is_same_line(found.manifest or {}, newer.manifest)
-        if is_damaged and is_own and found.moment.timestamp() < restored_at:
-            raise SnapshotError(
-                f"Cannot choose a snapshot: {newer.copy.entry.name} is not usable, and {found.title} is from before "
-                f"the recovery at {format_time(restored_at)}, so it may have writes that the recovery has undone. "
-                "The cluster was not changed. Request a snapshot by name, or a time before that recovery."
-            )
+    def exclude(self) -> State:
+        """Return this state as one that the request does not mean."""
+        return self.reject(Reason.NOT_REQUESTED, "it is newer than the requested state")
 
 
-def _list_rejected(found: FetchResult) -> list[Copy]:
-    names = {one["name"] for one in found.rejected}
-    return [Copy(found.copy.store, entry) for entry in found.copy.listing if entry.has_manifest and entry.name in names]
+class Choice(NamedTuple):
+    """The answer to a request.
+
+    Attributes:
+        state: the item of the timeline to restore, or None if none is usable.
+        passed_over: the states that have, or may have, newer writes. Of those that the request itself excludes,
+            only the newest one is listed.
+    """
+
+    state: State | None
+    passed_over: list[State]
+
+
+def choose(request: Request, timeline: Sequence[State], horizon: float) -> Choice:
+    """Return the first requested state that has no objection. No true date is after `horizon`."""
+    skipped: list[State] = []
+    for state in _judge(request, timeline):
+        is_allowed = request.is_exact and state.stage is Stage.MANIFEST and state.reason in _ALLOWED_BY_NAME
+        if state.reason is None or is_allowed:
+            untried = _list_untried(request, state, timeline[len(skipped) + 1 :], horizon)
+            return Choice(state, _list_newer(request, state, [*skipped, *untried]))
+        skipped.append(state)
+    return Choice(None, skipped)
+
+
+def _judge(request: Request, timeline: Sequence[State]) -> Iterator[State]:
+    """Yield each state, with the objection of the request if it has no other."""
+    newest_own = next((state for state in timeline if state.has_manifest), None)
+    latest = ""
+    for state in timeline:
+        if state.reason or state.stage is Stage.LOADED:
+            yield state
+        elif request.kind is Kind.NAME:
+            yield state if state.name == request.text else state.exclude()
+        elif request.kind is Kind.TIME and not state.time:
+            yield _reject_undated(state)
+        elif request.kind is not Kind.PREVIOUS:
+            yield state if state.time <= request.until else state.exclude()
+        elif newest_own and not state.has_manifest and not 0 < state.time < newest_own.time:
+            yield state.exclude()
+        elif state.stage is Stage.MANIFEST and latest in ("", state.name):
+            latest = state.name
+            yield state.exclude()
+        else:
+            yield state
+
+
+def _list_untried(request: Request, chosen: State, remaining: Sequence[State], horizon: float) -> Iterator[State]:
+    """Yield the states that come after the chosen one although they may be newer."""
+    if request.is_exact:
+        return
+    prefers_manifests = request.kind in (Kind.LATEST, Kind.TIME)
+    for state in remaining:
+        is_peer = state.has_manifest or not chosen.has_manifest or request.is_path
+        is_newer = chosen.time < (state.time or state.named_time) <= min(request.until, horizon)
+        if is_peer and not state.time and not state.reason:
+            yield _reject_undated(state)
+        elif prefers_manifests and is_newer and not state.has_manifest:
+            yield state.reject(Reason.NO_MANIFEST, _NO_MANIFEST, state.name)
+
+
+def _reject_undated(state: State) -> State:
+    return state.reject(Reason.UNKNOWN_AGE, "it is empty" if state.is_empty else _UNKNOWN_AGE)
+
+
+def _list_newer(request: Request, chosen: State, skipped: Sequence[State]) -> list[State]:
+    # Another store's copy of the chosen snapshot has no newer write.
+    others = [state for state in skipped if state.is_log or state.name != chosen.name]
+    has_every_write = chosen.is_log and chosen.time >= request.until
+    if has_every_write:
+        others = [state.exclude() for state in others]
+    excluded = [state for state in others if state.reason in BY_REQUEST and 0 < chosen.time < state.time]
+    return excluded[:1] + [state for state in others if state.reason not in BY_REQUEST]
+
+
+def add_obstacle(timeline: Sequence[State], passed: State) -> list[State]:
+    """Return the timeline with a state that has an objection, and that is newer than the loaded one."""
+    for position, state in enumerate(timeline):
+        # A snapshot is dated to the second, and can have entries that the archive has not received.
+        is_ahead = state.raft_index > passed.raft_index and state.time > passed.time - CLOCK_TOLERANCE
+        is_newer = state.time > passed.time or is_ahead
+        if state.stage is Stage.LOADED or not is_newer:
+            return [*timeline[:position], passed, *timeline[position:]]
+    return [*timeline, passed]
+
+
+def fall_back(timeline: Sequence[State], reason: Reason, detail: str, instead: Sequence[State]) -> list[State]:
+    """Return the timeline in which the loaded state has an objection, and the timeline `instead` follows it."""
+    position = [state.stage for state in timeline].index(Stage.LOADED)
+    refused = timeline[position].reject(reason, detail)._replace(stage=Stage.LISTED)
+    return [*timeline[:position], refused, *instead]
+
+
+def add_replay(timeline: Sequence[State], replayed: State, base_time: float) -> list[State]:
+    """Return the timeline with a replay's result, and without the snapshots that this includes or has replaced."""
+
+    def is_included(state: State) -> bool:
+        if state.is_log or not state.time:
+            return False
+        # A snapshot is dated to the second, so only its index shows whether it is from before a deletion.
+        return state.time <= base_time or (state.time <= replayed.time and state.raft_index <= replayed.raft_index)
+
+    return [
+        replayed if state.stage is Stage.LOADED else state
+        for state in timeline
+        if state.stage is Stage.LOADED or not is_included(state)
+    ]

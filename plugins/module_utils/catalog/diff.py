@@ -26,8 +26,9 @@ from ..base.text import escape_line
 from ..formats.protobuf import read_next, read_varint
 from ..snapshot.manifest import known_dependencies
 from ..stores.base import Store
-from .choice import add_log, describe_replays
 from .fetch import fetch
+from .request import Request
+from .retrieval import add_log, describe_compared
 
 MAX_DIFFERENCES = 10_000
 """Further differences are only counted."""
@@ -117,15 +118,15 @@ def classify(key: str, mounts: Mapping[str, str]) -> tuple[str, str]:
     return kind, f"{namespace}{mount}{'users/' * (kind == 'user')}{parts.get('name', '')}"
 
 
-def compare(sources: Sequence[tuple[Sequence[Store], str]], directory: Path) -> dict[str, Any]:
-    """Download two snapshots, each by its stores and name, and return their differences.
+def compare(sources: Sequence[tuple[Sequence[Store], Request]], directory: Path) -> dict[str, Any]:
+    """Download two snapshots, each by its stores and request, and return their differences.
 
     Raises SnapshotError and FileError.
     """
     now = datetime.now(timezone.utc)
     old, new = (
-        add_log(fetch(stores, name, directory / f"{number}.snap", 1, now), stores, name)
-        for number, (stores, name) in enumerate(sources)
+        add_log(fetch(stores, request, directory / f"{number}.snap", 1, now), stores)
+        for number, (stores, request) in enumerate(sources)
     )
     mounts = {
         mount["uuid"]: mount["path"]
@@ -148,8 +149,7 @@ def compare(sources: Sequence[tuple[Sequence[Store], str]], directory: Path) -> 
     order = [kind for kind, _pattern in _KINDS]
     rows = sorted(groups.items(), key=lambda item: (order.index(item[0][0]), item[0][1:]))
     shown: Counter[str] = Counter()
-    skipped = [f"Skipped {one['name']} in {one['store']}: {one['problem']}" for one in (*old.rejected, *new.rejected)]
-    table = list(dict.fromkeys([*skipped, *old.ignored, *new.ignored, *describe_replays(old, new)]))
+    table = list(dict.fromkeys([*describe_compared(old, new), *old.ignored, *new.ignored]))
     for (kind, path, status), count in rows:
         shown[kind] += 1
         if shown[kind] <= 50:

@@ -1,10 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Choose the newest valid snapshot in one or more stores, or in a directory on this host."""
+"""Download or verify the snapshot that a request means, in some stores or in a directory on this host."""
 
 from __future__ import annotations
 
+import math
 import os
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
@@ -13,23 +14,22 @@ from datetime import datetime
 from pathlib import Path
 from typing import IO
 
-from ..base.errors import FileError, RefusedError, SnapshotError, StoreError
+from ..base.errors import FileError, SnapshotError, StoreError
 from ..base.files import explain, new_file, write_json
-from ..base.times import CLOCK_TOLERANCE, format_time, parse_datetime
+from ..base.times import parse_datetime
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.chosen import ChosenSnapshot, Replay, RestoreTest, describe_content
 from ..snapshot.compression import unwrap
 from ..snapshot.keys import Keys
 from ..snapshot.manifest import Manifest, check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
 from ..snapshot.names import SUFFIX, UNKNOWN_TIME, format_taken_at, get_local_name, is_snapshot_name, taken_at
-from ..stores.base import Store, StoredSnapshot, is_valid_name, limit_size
+from ..stores.base import Store, StoredSnapshot, limit_size
 from ..stores.filesystem import FilesystemStore
+from . import passed_over
+from .choice import Choice, Reason, Stage, State, add_obstacle, choose
 from .copies import (
-    MAX_CLOCK_SKEW,
     MAX_COMPARED,
     Copy,
-    affects_one_item,
-    date_by_header,
     describe_ignored,
     flag_if_misdated,
     get_time,
@@ -39,19 +39,18 @@ from .copies import (
     sort_newest_first,
 )
 from .generations import describe_later_rekey
-from .inventory import MAX_HEADERS, Inventory, get_likely_time, take_inventory
-from .request import LATEST, PREVIOUS, Kind, Request, parse_cutoff
-from .restore_tests import describe_damage, read_restore_test
+from .inventory import MAX_HEADERS, Inventory, take_inventory
+from .request import LATEST, NEWEST, PREVIOUS, Request, parse_cutoff
+from .search import Candidate, RejectedError, Search
 
 _MAX_REJECTED = 100
-_MAX_UNDATED = 10
+_MAX_UNTRIED = 10
 
 
-def _select_by_name(inventory: Inventory, name: str) -> list[Copy]:
-    """Return the copies to try, those with a manifest first. Raises SnapshotError."""
-    copies = [copy for copy in inventory.copies if copy.entry.name == name]
-    if copies or is_snapshot_name(name) or "/" in name:
-        return copies
+def _check_name(inventory: Inventory, name: str) -> None:
+    """Raise SnapshotError for a word that is no snapshot, and may be a mistyped keyword or time."""
+    if is_snapshot_name(name) or "/" in name or any(copy.entry.name == name for copy in inventory.copies):
+        return
     if parse_cutoff(name):
         raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
     raise SnapshotError(
@@ -60,19 +59,14 @@ def _select_by_name(inventory: Inventory, name: str) -> list[Copy]:
     )
 
 
-def _select_by_age(inventory: Inventory, request: Request, now: datetime) -> list[Copy]:
-    """Return the copies to try: those with a manifest, newest first, and then the others."""
-    cutoff = request.time
-    own, foreign = (
-        [copy for copy in copies if cutoff is None or UNKNOWN_TIME < copy.entry.taken_at <= cutoff]
-        for copies in (inventory.own, inventory.foreign)
-    )
-    own = sort_newest_first(own, now)
-    if request.kind is Kind.PREVIOUS and own:
-        foreign = [copy for copy in foreign if UNKNOWN_TIME < copy.entry.taken_at < own[0].entry.taken_at]
+def _order(inventory: Inventory, request: Request, now: datetime) -> list[Copy]:
+    """Return the copies in the order of the timeline: those with a manifest, newest first, and then the others."""
+    own = sort_newest_first(inventory.own, now)
+    if request.is_exact:
+        return [*own, *inventory.unread]
     # A copy that has lost its manifest is not foreign. The manifest in another store may flag it.
-    names = {copy.entry.name for copy in inventory.own}
-    foreign = [copy for copy in foreign if copy.entry.name not in names]
+    names = {copy.entry.name for copy in own}
+    foreign = [copy for copy in inventory.foreign if copy.entry.name not in names]
     return [*own, *sort_newest_first(foreign, now, verified_only=False)]
 
 
@@ -96,13 +90,15 @@ def describe_not_found(
     return f"Cannot find a valid snapshot for '{name}': {'; '.join(reasons)}.{advice if untried else ''}"
 
 
-def _make_not_found(name: str, inventory: Inventory, rejected: list[dict[str, str]]) -> SnapshotError:
-    message = describe_not_found(name, inventory.copies, rejected, inventory.unreachable)
-    return SnapshotError(" ".join([message, *inventory.notes]))
-
-
-class _RejectedError(Exception):
-    """This copy cannot be used, but another one may be valid."""
+def _make_not_found(search: Search, inventory: Inventory, searched: Sequence[Store]) -> SnapshotError:
+    rejected = [_reject(one.state) for one in search.list_rejected()]
+    if other_seals := [state for state in search.timeline if state.reason is Reason.OTHER_SEAL]:
+        rejected.append({**_reject(other_seals[0]), "name": f"{len(other_seals)} more"})
+    rejected += list_ignored(searched)
+    message = describe_not_found(search.request.text, inventory.copies, rejected, inventory.unreachable)
+    error = SnapshotError(" ".join([message, *inventory.notes]))
+    error.rejected = tuple(rejected[:_MAX_REJECTED])
+    return error
 
 
 class _CannotWriteError(Exception):
@@ -132,6 +128,9 @@ class FetchResult:
         replay, base: set if `path`, `manifest` and `info` describe the copy together with its archived Raft log.
         log_notes: the items of `warnings` that are about that log.
         keys: the keys after a replay in check mode, which keeps no file.
+        request, timeline, horizon: the arguments of `choice.choose`.
+        rejected_copies: the examined copies among `rejected` that have a manifest.
+        stores_with_log: the labels of the stores that have an archived log.
     """
 
     copy: Copy
@@ -153,6 +152,47 @@ class FetchResult:
     base: FetchResult | None = None
     log_notes: list[str] = field(default_factory=list)
     keys: Keys | None = None
+    request: Request = NEWEST
+    timeline: list[State] = field(default_factory=list)
+    horizon: float = math.inf
+    rejected_copies: list[Copy] = field(default_factory=list)
+    stores_with_log: list[str] = field(default_factory=list)
+
+    @property
+    def choice(self) -> Choice:
+        """This state, and everything newer that it passes over."""
+        return choose(self.request, self.timeline, self.horizon)
+
+    @property
+    def state(self) -> State:
+        """This state as an item of a timeline."""
+        return State(
+            self.copy.entry.name,
+            self.copy.store.label,
+            self.moment.timestamp(),
+            self.info.index if self.info else (self.manifest or {}).get("index") or 0,
+            is_log=bool(self.replay),
+            has_manifest=self.manifest is not None,
+            stage=Stage.LOADED,
+        )
+
+    def pass_over(self, state: State) -> None:
+        """Add a newer state that has an objection."""
+        self.timeline = add_obstacle(self.timeline, state)
+
+    def refuse(self, error: SnapshotError) -> SnapshotError:
+        """Return the error that refuses this state, with the copies that were rejected before it."""
+        error.rejected = tuple(self.rejected)
+        return error
+
+    def describe_skipped(self) -> list[str]:
+        """Return the lines about the states and the copies that the request has wanted, but does not get."""
+        chosen = self.to_dict()
+        return [*passed_over.describe(passed_over.list_left_behind(chosen)), *passed_over.describe_flaws(chosen)]
+
+    def list_warnings(self) -> list[str]:
+        """Return the lines of `describe_skipped`, and then the other warnings."""
+        return [*self.describe_skipped(), *passed_over.omit_described(self.warnings, self.to_dict())]
 
     @property
     def moment(self) -> datetime:
@@ -189,12 +229,14 @@ class FetchResult:
             result["replay"] = self.replay
         if self.log_notes:
             result["log_notes"] = self.log_notes
+        if newer := self.choice.passed_over:
+            result["passed_over"] = passed_over.record(newer)
         return {**result, **describe_content(self.info)} if self.info else result
 
 
 def fetch(
     stores: Sequence[Store],
-    name: str,
+    request: Request,
     dest: Path,
     candidates: int,
     now: datetime,
@@ -205,9 +247,8 @@ def fetch(
 
     Args:
         stores: stores to choose from.
-        name: ``latest``, ``previous`` (the second newest), a snapshot name, or an ISO 8601 timestamp. A timestamp
-            selects the newest snapshot taken at or before that time. Unless it is requested by name, a snapshot without
-            a manifest is tried after all those with one.
+        request: ``latest``, ``previous`` (the second newest), a name, or a time. Unless it is requested by name, a
+            snapshot without a manifest is tried after all those with one.
         dest: file to replace, or a directory for a file with the name from `get_local_name`.
         candidates: maximum number of snapshots to try. Each may have copies in several stores. A snapshot that is
             requested by name is the only candidate.
@@ -228,10 +269,12 @@ def fetch(
         _download_if_needed(fetched, check)
         return fetched
 
-    return _choose(stores, name, candidates, now, seal_type, load)
+    return _search_stores(stores, request, candidates, now, seal_type, load)
 
 
-def preview(stores: Sequence[Store], candidates: int, now: datetime, max_bytes: int, name: str = LATEST) -> FetchResult:
+def preview(
+    stores: Sequence[Store], candidates: int, now: datetime, max_bytes: int, request: Request = NEWEST
+) -> FetchResult:
     """Return the choice of `fetch`, without writing a file. Raises the errors of `fetch`.
 
     A snapshot that is larger than `max_bytes`, or that is encrypted for a key that the store lacks, is not read. Its
@@ -244,56 +287,44 @@ def preview(stores: Sequence[Store], candidates: int, now: datetime, max_bytes: 
         if copy.entry.size <= max_bytes and "age" not in (manifest or {}):
             fetched.info = _verify_remote(fetched)
             _check_manifest(manifest, fetched.info)
-        elif manifest and copy.entry.size not in (manifest.get("size"), manifest.get("stored_size")):
-            raise _RejectedError("its size differs from its manifest")
+        elif manifest and _has_other_size(copy, manifest):
+            raise RejectedError("its size differs from its manifest")
         return fetched
 
-    return _choose(stores, name, candidates, now, None, load)
+    return _search_stores(stores, request, candidates, now, None, load)
 
 
-def _choose(
+def _has_other_size(copy: Copy, manifest: Manifest) -> bool:
+    sizes = [size for size in (manifest.get("size"), manifest.get("stored_size")) if size is not None]
+    return bool(sizes) and copy.entry.size not in sizes
+
+
+def _search_stores(
     stores: Sequence[Store],
-    name: str,
+    request: Request,
     candidates: int,
     now: datetime,
     seal_type: str | None,
     load: Callable[[Copy, Manifest | None], FetchResult],
 ) -> FetchResult:
     """Return the first snapshot that `load` accepts. See `fetch`."""
-    request = Request.parse(name)
-    cutoff = request.time
-    by_name = request.kind is Kind.NAME
-    if by_name:
-        inventory = take_inventory(stores, name=name, limit=0)
-        chosen = _select_by_name(inventory, name)
+    if request.is_exact:
+        inventory = take_inventory(stores, name=request.text, limit=0)
+        _check_name(inventory, request.text)
     else:
-        inventory = take_inventory(stores, limit=max(candidates, MAX_COMPARED), before=cutoff)
-        chosen = _select_by_age(inventory, request, now)
-
-    def load_copy(copy: Copy, manifest: Manifest | None) -> FetchResult:
-        if cutoff and manifest:
-            _check_written_before(copy, manifest, cutoff)
-        fetched = load(copy, manifest)
-        fetched.unreachable = inventory.unreachable
-        fetched.warnings = _get_copy_warnings(fetched, expects_manifest=True)
-        return fetched
-
-    fetched, rejected = _find_first_usable(
-        chosen, load_copy, candidates, by_name=by_name, skip_newest=request.kind is Kind.PREVIOUS, seal_type=seal_type
-    )
-    searched = [] if by_name else stores
+        inventory = take_inventory(stores, limit=max(candidates, MAX_COMPARED), before=request.time)
+    copies = _order(inventory, request, now)
+    search = Search(request, copies, seal_type, now)
+    fetched = _run(search, load, candidates)
     if fetched is None:
-        raise _make_not_found(name, inventory, rejected + list_ignored(searched))
-    if not by_name:
-        _report_ignored(fetched, stores, inventory)
-        _report_undated(fetched, inventory.own if fetched.manifest else [*inventory.own, *inventory.foreign])
+        raise _make_not_found(search, inventory, [] if request.is_exact else stores)
+    fetched.unreachable = inventory.unreachable
+    fetched.stores_with_log = inventory.with_log
+    if not request.is_exact:
+        _report_unexamined(fetched, stores, inventory)
         # A snapshot with a manifest is chosen before all others, so they are no alternative to it.
-        peers = (
-            [copy for copy in chosen if copy.entry.has_manifest] if fetched.manifest else [*chosen, *inventory.unread]
-        )
-        _note_alternatives(fetched, peers, cutoff, seal_type)
-    if not by_name and request.kind is not Kind.PREVIOUS:
-        _report_newer_foreign(fetched, inventory.foreign, cutoff or now + MAX_CLOCK_SKEW)
+        with_manifest = [copy for copy in copies if copy.entry.has_manifest]
+        _note_alternatives(fetched, with_manifest if fetched.manifest else [*copies, *inventory.unread], seal_type)
     fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, inventory.own)
     return fetched
 
@@ -331,165 +362,95 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         try:
             info = verify(file)
         except OSError as error:
-            raise _RejectedError(f"{file} cannot be read: {explain(error)}") from error
+            raise RejectedError(f"{file} cannot be read: {explain(error)}") from error
         if is_directory:
             _check_index(manifest, info)
         if manifest is None and (reason := copy.describe_repetition(info.sha256, info.index)):
-            raise _RejectedError(reason)
-        found = FetchResult(copy, file, manifest, info, changed=False)
-        found.warnings = _get_copy_warnings(found, expects_manifest=False)
-        return found
+            raise RejectedError(reason)
+        return FetchResult(copy, file, manifest, info, changed=False)
 
-    chosen = sort_newest_first(copies, now, verified_only=False)
-    fetched, rejected = _find_first_usable(chosen, load_copy, candidates, by_name=not is_directory, seal_type=seal_type)
+    ordered = sort_newest_first(copies, now, verified_only=False)
+    search = Search(Request.at_path(str(path)), ordered, seal_type, now)
+    fetched = _run(search, load_copy, candidates)
     if fetched is None:
-        raise _make_not_found(str(path), inventory, rejected + list_ignored([store]))
-    _report_ignored(fetched, [store] if is_directory else [], inventory)
-    _report_undated(fetched, copies)
-    _note_alternatives(fetched, chosen, None, seal_type)
+        raise _make_not_found(search, inventory, [store])
+    fetched.stores_with_log = inventory.with_log
+    _report_unexamined(fetched, [store] if is_directory else [], inventory)
+    _note_alternatives(fetched, ordered, seal_type)
     with suppress(FileError):
         neighbors = copies if is_directory else list_store(store)
         fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, neighbors)
     return fetched
 
 
-def _note_alternatives(
-    fetched: FetchResult, copies: Sequence[Copy], cutoff: datetime | None, seal_type: str | None
-) -> None:
+def _run(search: Search, load: Callable[[Copy, Manifest | None], FetchResult], candidates: int) -> FetchResult | None:
+    """Return the result of a search, with its timeline and the copies that it has rejected."""
+
+    def load_candidate(candidate: Candidate) -> FetchResult:
+        loaded = load(candidate.copy, candidate.manifest)
+        loaded.restore_test = candidate.restore_test
+        loaded.warnings = _get_copy_warnings(loaded, expects_manifest=not search.request.is_path)
+        if refusal := candidate.refusal:
+            loaded.warnings = [f"{loaded.title} was not compared with its manifest, and may be flagged. {refusal}"]
+        _set_time(loaded)
+        candidate.state = loaded.state
+        return loaded
+
+    try:
+        fetched = search.run(load_candidate, candidates)
+    except _CannotWriteError as error:
+        raise StoreError(str(error)) from error
+    if fetched is None:
+        return None
+    fetched.request = search.request
+    fetched.timeline = search.timeline
+    fetched.horizon = search.horizon
+    # The list is stored in the journal of a recovery, which has a size limit.
+    listed, omitted = search.list_rejected()[:_MAX_REJECTED], search.list_rejected()[_MAX_REJECTED:]
+    fetched.rejected_copies = [one.copy for one in listed if one.copy.entry.has_manifest]
+    fetched.rejected = [_reject(one.state) for one in listed]
+    if omitted:
+        fetched.rejected.append({**_reject(omitted[0].state), "name": f"{len(omitted)} more", "problem": "not listed"})
+    return fetched
+
+
+def _note_alternatives(fetched: FetchResult, copies: Sequence[Copy], seal_type: str | None) -> None:
     """Keep the copies that were not rejected."""
     rejected = {rejection["name"] for rejection in fetched.rejected}
-    in_time = [copy for copy in copies if cutoff is None or copy.entry.taken_at <= cutoff]
+    in_time = [copy for copy in copies if copy.entry.taken_at.timestamp() <= fetched.request.until]
     fetched.seal_type = seal_type
     fetched.alternatives = [copy for copy in in_time if copy.entry.name not in rejected]
 
 
-def _report_ignored(fetched: FetchResult, stores: Sequence[Store], inventory: Inventory) -> None:
-    """Warn about snapshots with invalid names, and list them as rejected unless they are older than the chosen one."""
+def _report_unexamined(fetched: FetchResult, stores: Sequence[Store], inventory: Inventory) -> None:
+    """Add the stores and the files that the search has not tried, although they may have newer writes."""
     fetched.ignored = inventory.notes
     fetched.warnings += describe_ignored(stores)
-    fetched.rejected += list_ignored(stores, fetched.copy.entry.taken_at)
-
-
-def _report_newer_foreign(fetched: FetchResult, foreign: Sequence[Copy], until: datetime) -> None:
-    """List the copies without a manifest that are newer than the chosen one, by their header or else by their name."""
-    reported = {fetched.copy.entry.name, *(rejection["name"] for rejection in fetched.rejected)}
-    newer = [
-        copy
-        for copy in foreign
-        if copy.entry.name not in reported and fetched.copy.entry.taken_at < get_likely_time(copy) <= until
-    ]
-    problem = "it is newer, but it has no manifest, so its cluster is unknown. To use it, request it by name"
-    fetched.newer_foreign = [_reject(copy, problem) for copy in newer[:_MAX_UNDATED]]
-    fetched.rejected += fetched.newer_foreign
-
-
-def _report_undated(fetched: FetchResult, copies: Sequence[Copy]) -> None:
-    """List the copies of unknown age as rejected. They were not tried, but any of them may be the newest."""
-    reported = {fetched.copy.entry.name, *(rejection["name"] for rejection in fetched.rejected)}
-    undated = [copy for copy in copies if copy.entry.taken_at == UNKNOWN_TIME and copy.entry.name not in reported]
-    problem = "its age is unknown, because no time can be read from a manifest or from its tar header"
-    fetched.rejected += [
-        _reject(copy, problem if copy.entry.size else "it is empty") for copy in undated[:_MAX_UNDATED]
-    ]
+    for one in inventory.unreachable:
+        fetched.pass_over(State("", one["store"]).reject(Reason.UNREACHABLE, one["problem"]))
+    for one in list_ignored(stores, fetched.copy.entry.taken_at):
+        fetched.pass_over(State(one["name"], one["store"]).reject(Reason.INVALID_NAME, one["problem"]))
+        fetched.rejected.append(one)
+    newer = fetched.choice.passed_over
+    undated = [_reject(state) for state in newer if state.reason is Reason.UNKNOWN_AGE]
+    foreign = [_reject(state) for state in newer if state.reason is Reason.NO_MANIFEST]
+    fetched.newer_foreign = foreign[:_MAX_UNTRIED]
+    fetched.rejected += undated[:_MAX_UNTRIED] + fetched.newer_foreign
 
 
 def _set_time(fetched: FetchResult) -> None:
     """Replace the time from the listing with the time in the manifest or the archive."""
-    copy, time = fetched.copy, get_time(fetched.manifest, fetched.info.written_at if fetched.info else 0)
+    copy = fetched.copy
+    # Only an entry that was dated by its header has an index. A preview may read no more of it.
+    listed_at = int(copy.entry.taken_at.timestamp()) if copy.entry.index else 0
+    time = get_time(fetched.manifest, fetched.info.written_at if fetched.info else listed_at)
     fetched.copy = replace(copy, entry=replace(copy.entry, taken_at=time))
     if time == UNKNOWN_TIME:
         fetched.warnings.append(f"The age of {copy.entry.name} is unknown: no manifest or tar header has its time.")
 
 
-def _find_first_usable(
-    chosen: Sequence[Copy],
-    load_copy: Callable[[Copy, Manifest | None], FetchResult],
-    candidates: int,
-    *,
-    by_name: bool,
-    skip_newest: bool = False,
-    seal_type: str | None = None,
-) -> tuple[FetchResult | None, list[dict[str, str]]]:
-    """Return the first valid copy, and the copies that were rejected before it.
-
-    Args:
-        chosen: copies, in the order in which they are tried.
-        load_copy: function that verifies a copy.
-        candidates: maximum number of snapshots to try.
-        by_name: the operator requested this snapshot by name, so it may be flagged or have an archived manifest.
-        skip_newest: skip the newest snapshot that is not flagged.
-        seal_type: skip snapshots with a different seal type, unless they were requested by name.
-    """
-    rejected: list[dict[str, str]] = []
-    tried: set[str] = set()
-    other_seals: list[Copy] = []
-    skipped = ""
-    # If the store refuses to return the manifest of a copy requested by name, that copy moves to the end of the queue,
-    # with the error. Copies that can be compared with their manifest are therefore tried first.
-    queue = [(copy, "") for copy in chosen]
-    for copy, refusal in queue:
-        name = copy.entry.name
-        if name not in tried and len(tried) >= max(candidates, 1):
-            break
-        try:
-            # A file that is specified by path may have a name that is not valid in a store.
-            may_have_manifest = is_valid_name(name) or copy.entry.has_manifest
-            manifest = copy.compared_manifest() if may_have_manifest and not refusal else None
-        except FileError as error:
-            if by_name and isinstance(error, RefusedError):
-                queue.append((copy, str(error)))
-                continue
-            # Damaged manifests do not count as tried. If they did, a few of them would use up all candidates.
-            if not affects_one_item(error):
-                tried.add(name)
-            rejected.append(_reject(copy, str(error)))
-            continue
-        try:
-            if not by_name and seal_type not in (None, (manifest or {}).get("seal_type")):
-                other_seals.append(copy)
-                continue
-            is_lost = manifest is None and copy.entry.has_manifest
-            flagged = "its manifest has disappeared" if is_lost else (manifest or {}).get("flagged")
-            if flagged and not by_name:
-                # Flagged snapshots do not count as tried. If they did, they could use up all candidates before the
-                # search reaches a valid snapshot.
-                rejected.append(_reject(copy, f"it is flagged: {flagged}"))
-                continue
-            if skip_newest and skipped in ("", name):
-                skipped = name
-                continue
-            restore_test = read_restore_test(copy.store, copy.entry, manifest)
-            # This counts as tried, so that forged results cannot force the choice of an arbitrarily old snapshot.
-            if not by_name and (damage := describe_damage(restore_test)):
-                raise _RejectedError(damage)  # noqa: TRY301
-            fetched = load_copy(copy, manifest)
-            fetched.restore_test = restore_test
-        except (FileError, SnapshotError, _RejectedError) as error:
-            # Archived snapshots do not count as tried. If they did, they could use up all candidates before the search
-            # reaches an older, readable copy in another store.
-            if getattr(error.__cause__, "code", None) != "InvalidObjectState":
-                tried.add(name)
-            rejected.append(_reject(copy, str(error)))
-        except _CannotWriteError as error:
-            raise StoreError(str(error)) from error
-        else:
-            # The list is stored in the journal of a recovery, which has a size limit.
-            if omitted := rejected[_MAX_REJECTED:]:
-                rejected[_MAX_REJECTED:] = [{**omitted[0], "name": f"{len(omitted)} more", "problem": "not listed"}]
-            fetched.rejected = rejected
-            if refusal:
-                fetched.warnings = [f"{name} was not compared with its manifest, and may be flagged. {refusal}"]
-            _set_time(fetched)
-            return fetched, rejected
-    if other_seals:
-        rejected.append(
-            {**_reject(other_seals[0], f"the seal type is not {seal_type}"), "name": f"{len(other_seals)} more"}
-        )
-    return None, rejected
-
-
-def _reject(copy: Copy, problem: str) -> dict[str, str]:
-    return {"name": copy.entry.name, "store": copy.store.label, "problem": problem[:2000]}
+def _reject(state: State) -> dict[str, str]:
+    return {"name": state.name, "store": state.store, "problem": state.detail}
 
 
 def describe_foreign(copy: Copy) -> str:
@@ -513,27 +474,15 @@ def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[
     return []
 
 
-def _check_written_before(copy: Copy, manifest: Manifest, cutoff: datetime) -> None:
-    """Reject a snapshot that the server wrote after the requested time. The date of a backup can be earlier."""
-    if manifest.get("escrow_of") or "age" in manifest:
-        return
-    written_at = date_by_header(copy.store, copy.entry).taken_at
-    delay = (written_at - copy.entry.taken_at).total_seconds()
-    # A listing shows the date of the backup, and a request for exactly that date means this snapshot.
-    is_meant = cutoff == copy.entry.taken_at and delay <= CLOCK_TOLERANCE
-    if written_at > cutoff and not is_meant:
-        raise _RejectedError(f"the server wrote it at {format_time(written_at.timestamp())}, after the requested time")
-
-
 def _check_index(manifest: Manifest | None, info: SnapshotInfo) -> None:
     """Reject a manifest that claims another Raft index, because the choice of a snapshot relies on that index."""
     if manifest is not None and manifest.get("index") not in (None, info.index):
-        raise _RejectedError(f"its Raft index is {info.index}, but its manifest has {manifest['index']}")
+        raise RejectedError(f"its Raft index is {info.index}, but its manifest has {manifest['index']}")
 
 
 def _check_manifest(manifest: Manifest | None, info: SnapshotInfo) -> None:
     if manifest is not None and manifest.get("sha256") != info.sha256:
-        raise _RejectedError(
+        raise RejectedError(
             f"it is a valid snapshot, but its manifest describes a different snapshot (sha256 {info.sha256}, "
             f"expected {manifest.get('sha256')})"
         )
@@ -544,7 +493,7 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
     """Download the chosen copy unless the file already has the same content."""
     path, manifest = fetched.path, fetched.manifest
     if "age" in (manifest or {}):
-        raise _RejectedError("it is encrypted. Give the private age key with --identity, or in age_identity")
+        raise RejectedError("it is encrypted. Give the private age key with --identity, or in age_identity")
     # The reason for a flag may have made the manifest too large for the restore.
     check_fields(manifest or {}, f"{fetched.copy.entry.name}.json")
     if path.is_file():
@@ -604,4 +553,4 @@ def _receive(copy: Copy, path: Path, file: IO[bytes]) -> SnapshotInfo:
                     ) from error
         return reader.finish()
     except (FileError, SnapshotError) as error:
-        raise _RejectedError(str(error)) from error
+        raise RejectedError(str(error)) from error

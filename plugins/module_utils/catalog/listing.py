@@ -7,13 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from itertools import islice
 from typing import Any
 
-from ..base.errors import FileError
+from ..base.errors import FileError, SnapshotError
 from ..base.text import escape_line
 from ..snapshot.names import UNKNOWN_TIME, format_taken_at
 from ..stores.base import Store
+from . import edition
+from .choice import CANDIDATES
 from .copies import (
     MAX_COMPARED,
     Copy,
@@ -23,6 +24,7 @@ from .copies import (
     iter_valid_copies,
     sort_newest_first,
 )
+from .fetch import preview
 from .inventory import Inventory, take_inventory
 from .restore_tests import read_restore_test
 
@@ -47,17 +49,15 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
     shown = [*shown[: len(shown) - len(newer)], *inventory.foreign][: max(limit, 0)]
     descriptions = [_describe(copy) for copy in shown]
     problems = {failure["store"]: failure["problem"] for failure in unreachable}
-    newest = []
     for store in stores:
         try:
-            valid = iter_valid_copies((copy for copy in copies if copy.store is store), now)
-            newest += [copy for copy, _manifest in islice(valid, 1)]
+            # This finds a store that lists its snapshots, but cannot return their manifests.
+            next(iter_valid_copies((copy for copy in copies if copy.store is store), now), None)
         except FileError as error:
             problems[store.label] = str(error)
             if len(problems) == len(stores):
                 raise
-    newest = newest or [copy for copy in inventory.foreign if copy.entry.taken_at != UNKNOWN_TIME]
-    latest = next(map(_describe, sort_newest_first(newest, now, verified_only=False)), None)
+    latest, skipped = _predict_choice([store for store in stores if store.label not in problems], now)
     periods, changes, log_lines = _list_logs(stores, inventory, events, now)
     return {
         "periods": periods,
@@ -68,6 +68,7 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
         ),
         "table": [
             *_format_table(descriptions, len(copies), now),
+            *skipped,
             *log_lines,
             *(f"The store {label} was not listed completely. {escape_line(text)}" for label, text in problems.items()),
             *describe_missing(stores),
@@ -79,6 +80,18 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime, events:
             for store in stores
         ],
     }
+
+
+def _predict_choice(stores: Sequence[Store], now: datetime) -> tuple[dict[str, Any] | None, list[str]]:
+    """Return the snapshot that ``latest`` means, and the lines about newer ones. No snapshot is downloaded."""
+    try:
+        found = preview(stores, CANDIDATES, now, max_bytes=0)
+    except (SnapshotError, FileError):
+        return None, []
+    if found.copy.entry.taken_at == UNKNOWN_TIME:
+        return None, []
+    skipped = found.describe_skipped()
+    return _describe(found.copy), [f"'latest' means {found.title}.", *skipped] if skipped else []
 
 
 def describe_missing(stores: Sequence[Store]) -> list[str]:
@@ -163,10 +176,10 @@ def _list_logs(
     stores: Sequence[Store], inventory: Inventory, events: str | None, now: datetime
 ) -> tuple[list[Any], list[Any], list[str]]:
     """Return the periods, the events, and the lines for the table."""
-    try:
-        from .log_listing import LogListing, parse_span  # noqa: PLC0415 - the agent for pods lacks this file
-    except ImportError:
+    if not edition.READS_LOG:
         return [], [], [f"This agent cannot list the archived log in {label}." for label in inventory.with_log]
+    from .log_listing import LogListing, parse_span  # noqa: PLC0415 - the agent for pods lacks this file
+
     log = LogListing(parse_span(events) if events else None)
     for store in (store for store in stores if store.label in inventory.with_log):
         try:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the timeline of a store from the notes of its archived log. Every function raises FileError."""
+"""Read the timeline of a store from the notes of its archived log. Every method raises FileError."""
 
 from __future__ import annotations
 
@@ -9,10 +9,13 @@ import math
 from collections.abc import Container, Sequence
 from contextlib import suppress
 
+from ..base.errors import FileError
 from ..base.untrusted import sanitize
-from ..raft_log.archive import Archive, find_trusted_index, select
+from ..raft_log.archive import Archive, find_trusted_index, open_archive, select
 from ..raft_log.chain import Member
 from ..raft_log.segments import SNAPSHOT, ArchiveError, Segment
+from ..stores.base import Store
+from .copies import isolate_store
 from .timeline import Base, Chain, Period, Span, Timeline
 
 
@@ -65,3 +68,11 @@ class StoredChains:
 def to_base(note: Segment) -> Base:
     """Return the base that the note of a snapshot names."""
     return Base(note.start.raft_index, note.time, note.start.mark)
+
+
+def has_entry_before(store: Store, sha256: str, time: float) -> bool:
+    """Return whether the authenticated log continues a snapshot before a time. Its last entry is then earlier too."""
+    with suppress(FileError), isolate_store(store):
+        reading = open_archive(store).read_after(sha256, time)
+        return any(entry.appended_at for entry in reading or ())
+    return False

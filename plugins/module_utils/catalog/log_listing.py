@@ -18,9 +18,11 @@ from ..base.untrusted import DataError
 from ..raft_log.archive import open_archive
 from ..raft_log.events import find_events
 from ..stores.base import Store
-from .choice import CANDIDATES, require_one_cluster
+from .choice import CANDIDATES
 from .fetch import preview
 from .log_chains import StoredChains
+from .request import Request
+from .retrieval import require_one_cluster
 from .timeline import MAX_BACKUP_DELAY, Period
 
 
@@ -42,7 +44,7 @@ def parse_span(text: str) -> tuple[float, float]:
 def _find_refusal(store: Store, time: str, now: float) -> str | None:
     """Return why a recovery would find no snapshot for a time, or None."""
     try:
-        found = preview([store], CANDIDATES, datetime.fromtimestamp(now, timezone.utc), 0, time)
+        found = preview([store], CANDIDATES, datetime.fromtimestamp(now, timezone.utc), 0, Request.parse(time))
         require_one_cluster(found, CANDIDATES)
     except SnapshotError as error:
         return str(error)

@@ -8,9 +8,11 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from ..base.errors import FileError, MixedClustersError
+from ..base.text import escape_line
 from ..base.times import format_time
 from ..raft_log.archive import Archive, open_archive
 from ..raft_log.entries import DELETE, PUT, UnknownOperationError
@@ -21,11 +23,13 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.passport import KEY_ENTRIES
 from ..stores.base import Store
 from . import timeline
+from .choice import Reason, State
 from .clusters import is_same_line
 from .copies import Copy, isolate_store
 from .fetch import FetchResult
 from .lineage import Relation, identify, relate
 from .log_chains import StoredChains
+from .search import describe_later_writes
 from .timeline import KeyChange, Reach, Role, Snapshot, Start
 
 _MAX_NEIGHBORS = 10
@@ -54,11 +58,27 @@ class Offer(NamedTuple):
         return timeline.limit_by_keys(self.reach, self.key_changes, opens_after)
 
 
+@dataclass
+class Findings:
+    """The warnings about the archived logs, and their states that cannot be used."""
+
+    notes: list[str] = field(default_factory=list)
+    obstacles: list[State] = field(default_factory=list)
+
+    def reject(self, state: State, reason: Reason, detail: str, request: str = "", *, lead: str = "") -> None:
+        """Add an obstacle, and a warning that consists of `lead` and `detail`."""
+        detail = escape_line(detail[:1500])
+        self.obstacles.append(state.reject(reason, detail, request))
+        advice = f"To include it, request the time {request}." if request else ""
+        self.notes.append(" ".join(filter(None, [lead, detail, advice])))
+
+
 def list_offers(
-    found: FetchResult, stores: Sequence[Store], until: float, now: float, warn: Callable[[str], None]
+    found: FetchResult, stores: Sequence[Store], until: float, now: float, findings: Findings | None = None
 ) -> list[Offer]:
     """Return the offers, the best one first. The caller must refuse unauthenticated ones."""
     unreachable = {one["store"] for one in found.unreachable}
+    findings = findings or Findings()
     offers = []
     for store in stores:
         archive = open_archive(store, accept_unauthenticated=True)
@@ -68,13 +88,14 @@ def list_offers(
             with isolate_store(store):
                 own = list(_search(found, archive.with_hidden(), until, now))
         except FileError as error:
-            warn(f"Skipped the archived log in {store.label}, which may have later writes. {error}")
+            lead = f"Skipped the archived log in {store.label}, which may have later writes."
+            findings.reject(State(found.title, store.label, is_log=True), Reason.LOG_UNUSABLE, str(error), lead=lead)
             continue
         if not own and archive.is_authenticated:
-            warn(f"No archived log in {store.label} continues {found.copy.entry.name}.")
+            findings.notes.append(f"No archived log in {store.label} continues {found.copy.entry.name}.")
         offers += own
     offers.sort(key=lambda offer: not offer.archive.is_authenticated)
-    return [offers[number] for number in timeline.choose([(one.start, one.reach) for one in offers], until)]
+    return [offers[number] for number in timeline.rank_replays([(one.start, one.reach) for one in offers], until)]
 
 
 def check_rival_log(found: FetchResult) -> None:
@@ -93,7 +114,7 @@ def check_rival_log(found: FetchResult) -> None:
         "began later. Request the right snapshot by name, or move the snapshots of the copy out of the store."
     )
     if rival.ended_at > chosen.taken_at:
-        raise MixedClustersError(f"Cannot choose a snapshot. {message}")
+        raise found.refuse(MixedClustersError(f"Cannot choose a snapshot. {message}"))
     found.warnings.append(message)
 
 
@@ -107,7 +128,8 @@ def _is_in_use(archive: Archive) -> bool:
 def _search(found: FetchResult, archive: Archive, until: float, now: float) -> Iterator[Offer]:
     chosen = describe_chosen(found)
     chains = StoredChains(archive, archive.list_authentic_chains(), (), now)
-    copies = {**list_flagged(found), **_read_line(found, _list_neighbors(found, chains, until))}
+    flagged = {one: copy for one, copy in list_flagged(found).items() if not _may_be_later(one, copy, found)}
+    copies = {**flagged, **_read_line(found, _list_neighbors(found, chains, until))}
     has_earlier = False
     for start in chains.timeline.list_starts(chosen, list(copies), until):
         if has_earlier and start.role is Role.EARLIER:
@@ -124,6 +146,14 @@ def _search(found: FetchResult, archive: Archive, until: float, now: float) -> I
         if timeline.is_enough(start, reach, chosen, until):
             has_earlier = start.snapshot.is_certainly_before(until)
             yield Offer(copies.get(start.snapshot, found.copy), start, archive, reading, reach, key_changes)
+
+
+def _may_be_later(snapshot: Snapshot, copy: Copy, found: FetchResult) -> bool:
+    if snapshot.is_certainly_before(found.request.until):
+        return False
+    with suppress(FileError):
+        return bool(describe_later_writes(copy, copy.manifest(), found.request))
+    return True
 
 
 def _list_neighbors(found: FetchResult, chains: StoredChains, until: float) -> list[Copy]:
@@ -146,9 +176,9 @@ def describe_chosen(found: FetchResult) -> Snapshot:
 
 def list_flagged(found: FetchResult) -> dict[Snapshot, Copy]:
     """Return the snapshots of the same line that the choice has passed over because their backup flagged them."""
-    store, rejected = found.copy.store, {one["name"] for one in found.rejected}
-    newer = [Copy(store, entry) for entry in found.copy.listing if entry.has_manifest and entry.name in rejected]
-    return {snapshot: copy for snapshot, copy in _read_line(found, newer).items() if snapshot.is_flagged}
+    return {
+        snapshot: copy for snapshot, copy in _read_line(found, found.rejected_copies).items() if snapshot.is_flagged
+    }
 
 
 def _read_line(found: FetchResult, copies: Iterable[Copy]) -> dict[Snapshot, Copy]:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 from datetime import datetime
 from enum import Enum, auto
@@ -46,6 +47,11 @@ class Request(NamedTuple):
         return cls(Kind.NAME, text)
 
     @classmethod
+    def named(cls, name: str) -> Request:
+        """Return the request for a stored snapshot, even if its name looks like a keyword or a time."""
+        return cls(Kind.NAME, name)
+
+    @classmethod
     def at_path(cls, path: str) -> Request:
         """Return the request for a path on this host. A missing path counts as a file."""
         return cls(Kind.DIRECTORY if os.path.isdir(path) else Kind.FILE, path)
@@ -56,9 +62,27 @@ class Request(NamedTuple):
         return self.kind in (Kind.FILE, Kind.DIRECTORY)
 
     @property
+    def is_exact(self) -> bool:
+        """Whether the request names one snapshot, which may then be flagged."""
+        return self.kind in (Kind.NAME, Kind.FILE)
+
+    @property
+    def wants_newest(self) -> bool:
+        """Whether the request wants every stored write."""
+        return self.kind in (Kind.LATEST, Kind.DIRECTORY)
+
+    @property
+    def until(self) -> float:
+        """The Unix time after which no write is wanted, or infinity."""
+        return self.time.timestamp() if self.time else math.inf
+
+    @property
     def is_keyword(self) -> bool:
         """Whether each new backup changes the answer."""
         return self.kind in (Kind.LATEST, Kind.PREVIOUS)
+
+
+NEWEST = Request(Kind.LATEST, LATEST)
 
 
 def parse_cutoff(text: str) -> datetime | None:

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -27,9 +26,11 @@ from ..snapshot.manifest import Manifest, known_dependencies, manifest_path, rea
 from ..snapshot.names import SUFFIX, get_local_name
 from ..snapshot.passport import get_passport
 from ..stores.base import Store
+from . import log_remainders
+from .choice import Reason, State, add_replay
 from .fetch import FetchResult, fetch
-from .log_offers import Offer, describe_chosen, list_flagged, list_offers
-from .request import Kind, Request
+from .log_offers import Findings, Offer, describe_chosen, list_flagged, list_offers
+from .request import Request
 from .restore_tests import describe_damage
 from .timeline import Reach, find_unreached, find_upgrade, is_enough
 
@@ -37,6 +38,10 @@ ACCEPT_VARIABLE = "vault_recovery_accept_unauthenticated_log"
 MAX_KEY_LOSS_PERCENT = 50.0
 """The default of the rule that flags a snapshot."""
 _NEW_ROOT_KEY = "The root key changes there, and no escrow snapshot is known to open the new one."
+_NO_LOG_KEY = (
+    "This run has no log_key to authenticate the log. Only a kit that was written after the archive was turned on has "
+    f"that key. To let a recovery trust everyone who can write to the store instead, set {ACCEPT_VARIABLE} to true."
+)
 _TABLES = {
     "audit_devices": (b"core/audit", b"core/local-audit"),
     "mounts": (b"core/mounts", b"core/local-mounts", b"core/auth", b"core/local-auth"),
@@ -46,30 +51,20 @@ _TABLES = {
 
 @dataclass(frozen=True)
 class Goal:
-    """The state to reach.
+    """How to replay. The request of the chosen snapshot says how far: only ``latest`` and a time use the log.
 
     Attributes:
-        name: the request that chose the snapshot. Only ``latest`` and a time use the log.
         directory: the place for the result and its base. Without it, the result replaces the downloaded file.
         check: keep no file.
         repeats: an earlier replay of the same snapshot, whose result is wanted again.
         opens: whether the operator can open a state. The replay stops before the first one that they cannot.
     """
 
-    name: str
     directory: Path | None = None
     check: bool = False
     accepts_unauthenticated: bool = False
     repeats: Replay | None = None
     opens: Callable[[Keys], bool] | None = None
-
-    @property
-    def request(self) -> Request:
-        return Request.parse(self.name)
-
-    @property
-    def until(self) -> float:
-        return self.request.time.timestamp() if self.request.time else math.inf
 
 
 def roll_forward(found: FetchResult, stores: Sequence[Store], goal: Goal) -> FetchResult:
@@ -78,45 +73,81 @@ def roll_forward(found: FetchResult, stores: Sequence[Store], goal: Goal) -> Fet
     Raises:
         SnapshotError: the cluster had another history at the requested time.
     """
-    if goal.request.kind not in (Kind.LATEST, Kind.TIME) and not goal.repeats:
-        return found
-    notes: list[str] = []
-    result, until, now = found, goal.until, time.time()
-    with _note_failure("Cannot read the archived log", notes.append):
-        reused = _reuse(found, goal)
-        result = reused or _use_best(found, list_offers(found, stores, until, now, notes.append), goal, notes)
-    if goal.request.time:
-        _refuse_other_history(found, result, goal)
-    if goal.request.time and result.replay and until - result.moment.timestamp() >= 1:
+    request, findings, now = found.request, Findings(), time.time()
+    result = found
+    if request.wants_newest or request.time or goal.repeats:
+        unread = State(found.title, found.copy.store.label, is_log=True)
+        with _note_failure("Cannot read the archived log", unread, findings):
+            reused = _reuse(found, goal)
+            result = reused or _use_best(
+                found, list_offers(found, stores, request.until, now, findings), goal, findings
+            )
+    if request.time:
+        _refuse_other_history(found, result)
+    if request.time and result.replay and request.until - result.moment.timestamp() >= 1:
         note = f"The usable log ends at {result.replay['recovered_to']}, before the requested time."
-        if until > now:
+        if request.until > now:
             note += " That time is in the future, so the replay includes every mistake. Check the time zone."
-        notes.append(note)
-    result.log_notes = [escape_line(note[:2000]) for note in dict.fromkeys(notes)]
+        findings.notes.append(note)
+    result.log_notes = [escape_line(note[:2000]) for note in dict.fromkeys(findings.notes)]
     result.warnings = [*result.warnings, *result.log_notes]
+    _extend_timeline(result, findings.obstacles)
+    _add_remainders(result, stores, goal, now)
     return result
+
+
+def _extend_timeline(result: FetchResult, obstacles: Sequence[State]) -> None:
+    reached = result.state
+    if result.replay:
+        doubted = {state.name for state in result.timeline if state.reason is Reason.MAY_BE_LATER}
+        result.timeline = add_replay(result.timeline, reached, result.copy.entry.taken_at.timestamp())
+        # The log has every write of such a snapshot that the request wants, so nothing is wrong.
+        doubted -= {state.name for state in result.choice.passed_over if state.reason is Reason.MAY_BE_LATER}
+        result.rejected = [one for one in result.rejected if one["name"] not in doubted]
+    for state in obstacles:
+        has_more = state.raft_index != reached.raft_index and state.time >= reached.time
+        if has_more or not state.time:
+            result.pass_over(state)
+
+
+def _add_remainders(result: FetchResult, stores: Sequence[Store], goal: Goal, now: float) -> None:
+    with_log = [store for store in stores if store.label in result.stores_with_log]
+    for store in with_log:
+        failures = Findings()
+        unread = State(result.copy.entry.name, store.label, is_log=True)
+        with _note_failure("Cannot find the end of the archived log", unread, failures):
+            trusts_any = goal.accepts_unauthenticated
+            if end := log_remainders.find_after_flagged(result, store, now, trusts_any=trusts_any):
+                result.pass_over(end)
+            for state in log_remainders.list_unreached(result, store, now):
+                result.pass_over(state)
+        is_reported = any(state.is_log and state.store == store.label for state in result.choice.passed_over)
+        if failures.obstacles and result.request.wants_newest and not is_reported:
+            result.pass_over(failures.obstacles[0])
 
 
 def _get_reach(found: FetchResult) -> Reach:
     return Reach(describe_chosen(found).raft_index, found.moment.timestamp())
 
 
-def _refuse_other_history(found: FetchResult, result: FetchResult, goal: Goal) -> None:
-    if other := find_unreached(list_flagged(found), _get_reach(result), goal.until, has_log=bool(result.replay)):
-        raise SnapshotError(
-            f"Cannot choose the state at {goal.name}: the flagged snapshot {other.name} is from before that time, and "
-            f"{result.title} does not lead to it. The cluster was not changed. Request the flagged snapshot by name, "
-            f"or the time {format_exact_time(result.moment.timestamp())} for the earlier history."
+def _refuse_other_history(found: FetchResult, result: FetchResult) -> None:
+    request = found.request
+    if other := find_unreached(list_flagged(found), _get_reach(result), request.until, has_log=bool(result.replay)):
+        error = SnapshotError(
+            f"Cannot choose the state at {request.text}: the flagged snapshot {other.name} is from before that time, "
+            f"and {result.title} does not lead to it. The cluster was not changed. Request the flagged snapshot by "
+            f"name, or the time {format_exact_time(result.moment.timestamp())} for the earlier history."
         )
+        raise found.refuse(error)
 
 
 @contextmanager
-def _note_failure(attempt: str, warn: Callable[[str], None]) -> Iterator[None]:
+def _note_failure(attempt: str, state: State, findings: Findings) -> Iterator[None]:
     try:
         yield
     except Exception as error:  # noqa: BLE001 - not even a defect of the replay may prevent a recovery
         reason = str(error) if isinstance(error, CustodesError) else f"{error!r:.200}."
-        warn(f"{attempt}, so its writes may be lost: {reason}")
+        findings.reject(state, Reason.LOG_UNUSABLE, reason, lead=f"{attempt}, so its writes may be lost:")
 
 
 def _reuse(found: FetchResult, goal: Goal) -> FetchResult | None:
@@ -131,26 +162,24 @@ def _reuse(found: FetchResult, goal: Goal) -> FetchResult | None:
     return None
 
 
-def _use_best(found: FetchResult, offers: Sequence[Offer], goal: Goal, notes: list[str]) -> FetchResult:
+def _use_best(found: FetchResult, offers: Sequence[Offer], goal: Goal, findings: Findings) -> FetchResult:
     for offer in offers:
+        end = log_remainders.describe_end(offer)
         if not (offer.archive.is_authenticated or goal.accepts_unauthenticated):
-            notes.append(
-                f"{offer.store} has a log until {format_exact_time(offer.reading.complete_until)}, which is not used, "
-                "because the store has no log_key to authenticate it. The recovery kit has that key. To let a recovery "
-                f"trust everyone who can write to the store instead, set {ACCEPT_VARIABLE} to true."
-            )
+            lead = f"{offer.store} has a log until {format_exact_time(end.time)}, which is not used."
+            findings.reject(end, Reason.LOG_UNAUTHENTICATED, _NO_LOG_KEY, lead=lead)
             continue
-        with _note_failure(f"Cannot replay the log in {offer.store}", notes.append):
-            return _predict(found, offer, goal, notes) if goal.check else _use(found, offer, goal, notes)
+        with _note_failure(f"Cannot replay the log in {offer.store}", end, findings):
+            return _predict(found, offer, goal, findings) if goal.check else _use(found, offer, goal, findings)
     return found
 
 
-def _predict(found: FetchResult, offer: Offer, goal: Goal, notes: list[str]) -> FetchResult:
+def _predict(found: FetchResult, offer: Offer, goal: Goal, findings: Findings) -> FetchResult:
     """Only a replay finds a mass deletion or a rekey, so check mode makes one too."""
     # /tmp is often too small for a snapshot.
     directory = Path(make_temporary_directory("/var/tmp", "custodes-"))  # noqa: S108 - the new directory is private
     try:
-        result = _use(found, offer, replace(goal, directory=directory), notes)
+        result = _use(found, offer, replace(goal, directory=directory), findings)
         if result.replay:
             result.keys = Keys.read_file(result.path)
     finally:
@@ -164,16 +193,18 @@ def _predict(found: FetchResult, offer: Offer, goal: Goal, notes: list[str]) -> 
     return result
 
 
-def _use(found: FetchResult, offer: Offer, goal: Goal, notes: list[str]) -> FetchResult:
+def _use(found: FetchResult, offer: Offer, goal: Goal, findings: Findings) -> FetchResult:
     if goal.directory:
         make_directory(goal.directory)
     base = _get_base(found, offer, goal)
     dest = _locate(base, goal, "replayed")
     keeps_dest = False
     try:
-        result = _replay(base, offer, dest, goal, notes)
-        if not is_enough(offer.start, _get_reach(result), describe_chosen(found), goal.until):
-            notes.append(f"The snapshot {found.title} is newer than the end of that replay, and is used instead.")
+        result = _replay(base, offer, dest, goal, findings)
+        if not is_enough(offer.start, _get_reach(result), describe_chosen(found), found.request.until):
+            findings.notes.append(
+                f"The snapshot {found.title} is newer than the end of that replay, and is used instead."
+            )
             return found
         if not goal.directory and result.path != found.path:
             rename(result.path, found.path.name)
@@ -206,7 +237,11 @@ def _get_base(found: FetchResult, offer: Offer, goal: Goal) -> FetchResult:
         return found
     name = offer.base.entry.name
     base = fetch(
-        [offer.base.store], name, goal.directory or _locate(found, goal, "base"), 1, datetime.now(timezone.utc)
+        [offer.base.store],
+        Request.named(name),
+        goal.directory or _locate(found, goal, "base"),
+        1,
+        datetime.now(timezone.utc),
     )
     if damage := describe_damage(base.restore_test):
         raise SnapshotError(f"It continues {name}, but {damage}.")
@@ -218,7 +253,7 @@ def _get_base(found: FetchResult, offer: Offer, goal: Goal) -> FetchResult:
     )
 
 
-def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, notes: list[str]) -> FetchResult:
+def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, findings: Findings) -> FetchResult:
     from ..raft_log.replay import Stop, replay  # noqa: PLC0415 - a Python without sqlite3 must still recover
 
     info = base.info
@@ -226,20 +261,21 @@ def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, notes: list
         raise SnapshotError(f"{base.title} is not the snapshot that the log continues.")
     reach = offer.limit(Keys.read_file(base.path), goal.opens) if goal.opens else offer.reach
     last_index = goal.repeats["index"] if goal.repeats else reach.raft_index
-    end, reasons = reach.time, [offer.reading.problem if reach == offer.reach else _NEW_ROOT_KEY]
+    end, problem, deletion = reach.time, offer.reading.problem, ""
     outdated: dict[str, int] = {}
     path, earlier = base.path, None
     if last_index > info.index:
         with suppress(CustodesError, OSError):
             earlier = verify(dest)
         entries = _watch_tables(takewhile(lambda entry: entry.index <= last_index, offer.reading), outdated)
-        max_loss = MAX_KEY_LOSS_PERCENT if goal.request.kind is Kind.LATEST else None
+        max_loss = MAX_KEY_LOSS_PERCENT if base.request.wants_newest else None
         replayed = replay(base.path, info.sha256, entries, dest, max_loss)
         if replayed.stop is Stop.MASS_DELETION:
-            reasons = [replayed.reason, f"To include it, request the time {format_exact_time(end)}."]
-        elif replayed.stop is not Stop.END or offer.reading.problem:
-            reasons = [replayed.reason or offer.reading.problem]
-        if any(reasons) and replayed.index < last_index:
+            mounts = log_remainders.describe_deleted(offer.reading, replayed.index, base.manifest or {})
+            deletion = f"{replayed.reason} {mounts}".strip()
+        else:
+            problem = replayed.reason or offer.reading.problem or problem
+        if (deletion or problem) and replayed.index < last_index:
             end = replayed.time
         path, info = dest, replayed.info
     moment = _date_result(base, offer, end)
@@ -250,10 +286,18 @@ def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, notes: list
         write_json(manifest_path(dest), manifest)
     if goal.repeats and goal.repeats["sha256"] == info.sha256:
         facts["recovered_to"] = goal.repeats["recovered_to"]
-    elif any(reasons):
-        notes.append(f"The replay stops at {moment}, and later writes are lost. {' '.join(reasons)}")
+    else:
+        lead = f"The replay stops at {moment}, and later writes are lost."
+        rest = log_remainders.describe_end(offer)
+        if reach != offer.reach:
+            findings.reject(rest, Reason.NEW_ROOT_KEY, _NEW_ROOT_KEY, lead=lead)
+        if deletion:
+            opened = rest._replace(time=reach.time, raft_index=reach.raft_index)
+            findings.reject(opened, Reason.MASS_DELETION, deletion, log_remainders.spell_request(opened), lead=lead)
+        if problem:
+            findings.reject(State(rest.name, rest.store, is_log=True), Reason.LOG_UNUSABLE, problem, lead=lead)
     if not facts["authenticated"]:
-        notes.append(f"The log in {offer.store} was not authenticated.")
+        findings.notes.append(f"The log in {offer.store} was not authenticated.")
     result = _describe(base, path, info, manifest, facts)
     result.changed = base.changed or (path == dest and earlier != info)
     return result

@@ -245,7 +245,7 @@ def is_enough(start: Start, reach: Reach, chosen: Snapshot, until: float) -> boo
     return reach.raft_index >= chosen.raft_index and reach.time >= chosen.taken_at
 
 
-def choose(replays: Sequence[tuple[Start, Reach]], until: float) -> list[int]:
+def rank_replays(replays: Sequence[tuple[Start, Reach]], until: float) -> list[int]:
     """Return the positions of the usable replays of all stores, the best one first."""
     # A log that is complete until the requested time shows its index. A snapshot with a higher one has later writes.
     exact = [reach.raft_index for start, reach in replays if reach.time >= until and start.role is Role.EARLIER]

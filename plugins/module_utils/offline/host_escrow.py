@@ -11,7 +11,7 @@ from typing import Any
 
 from ..base.errors import EscrowError
 from ..catalog.escrows import locate_escrow
-from ..catalog.request import LATEST
+from ..catalog.request import NEWEST
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..vault.key_shares import parse_key_shares
@@ -38,7 +38,7 @@ def make_escrow(
         raise EscrowError(f"Cannot make the escrow snapshot here: {obstacle}. Nothing was started.")
     node = settings.get_node()
     with workspace(node.directory) as directory:
-        snapshot = download_stored(settings.stores[:1], LATEST, directory)
+        snapshot = download_stored(settings.stores[:1], NEWEST, directory)
         source = snapshot.to_dict()
         check_resources(directory, source["state_size"])
         seal = node.get_seal(get_passport(source), environ)

@@ -37,8 +37,10 @@ from ..base.errors import (
 from ..base.files import explain
 from ..base.paths import open_file, open_for_reading, remove_file
 from ..base.programs import find_installed
-from ..catalog.choice import CANDIDATES, choose_in_stores
+from ..catalog.choice import CANDIDATES
 from ..catalog.fetch import FetchResult, fetch
+from ..catalog.request import Request
+from ..catalog.retrieval import choose_in_stores
 from ..catalog.roll_forward import Goal, roll_forward
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.chosen import Replay
@@ -225,24 +227,24 @@ def _fails_requests(client: VaultClient) -> bool:
 
 def download(
     stores: Sequence[Store],
-    name: str,
+    request: Request,
     directory: Path,
     candidates: int = CANDIDATES,
     seal: str = "",
     repeats: Replay | None = None,
 ) -> FetchResult:
     """Write the state that a recovery would choose, or that of an earlier replay. Raises as `download_stored` does."""
-    return roll_forward(download_stored(stores, name, directory, candidates, seal), stores, Goal(name, repeats=repeats))
+    return roll_forward(download_stored(stores, request, directory, candidates, seal), stores, Goal(repeats=repeats))
 
 
 def download_stored(
-    stores: Sequence[Store], name: str, directory: Path, candidates: int = CANDIDATES, seal: str = ""
+    stores: Sequence[Store], request: Request, directory: Path, candidates: int = CANDIDATES, seal: str = ""
 ) -> FetchResult:
     """Download and verify the recovery's snapshot, without its log. Raises SnapshotError and FileError."""
 
     def fetch_from(sources: Sequence[Store]) -> FetchResult:
         now = datetime.now(timezone.utc)
-        return fetch(sources, name, directory / "restore.snap", candidates, now, seal_type=seal or None)
+        return fetch(sources, request, directory / "restore.snap", candidates, now, seal_type=seal or None)
 
     return choose_in_stores(stores, candidates, fetch_from)
 

@@ -12,7 +12,7 @@ from typing import Any
 
 from ..base.durations import SECONDS
 from ..base.errors import StoreError
-from ..catalog.request import LATEST, PREVIOUS
+from ..catalog.request import LATEST, PREVIOUS, Request
 from ..catalog.sources import find_source
 from ..stores import open_store
 from ..stores.options import STORES_SPEC
@@ -70,7 +70,9 @@ DIFF_SPEC: dict[str, dict[str, Any]] = {
 def compare_secrets(job: Job, options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the result for COMPARE_SPEC. Raises CustodesError."""
     selection = Selection(options["paths"], options["since"], only_missing=options["only_missing"])
-    return run_comparison(job, options["snapshot"], selection, allow_other_cluster=options["allow_other_cluster"])
+    return run_comparison(
+        job, Request.parse(options["snapshot"]), selection, allow_other_cluster=options["allow_other_cluster"]
+    )
 
 
 def restore_secrets(job: Job, options: Mapping[str, Any], *, check_mode: bool) -> dict[str, Any]:
@@ -93,9 +95,9 @@ def build_escrow_request(options: Mapping[str, Any], warn: Callable[[str], None]
     )
 
 
-def find_diff_sources(options: Mapping[str, Any]) -> list[tuple[list[Any], str]]:
-    """Return the stores' options and the name of both snapshots of DIFF_SPEC. Raises CustodesError."""
+def find_diff_sources(options: Mapping[str, Any]) -> list[tuple[list[Any], Request]]:
+    """Return the stores' options and the request of both snapshots of DIFF_SPEC. Raises CustodesError."""
     (before, old), (after, new) = (find_source(options[name], name, options["stores"]) for name in ("old", "new"))
     if not before and not after:
         raise StoreError("Cannot compare snapshots: set vault_store (option stores).")
-    return [(list(before or after), old), (list(after or before), new)]
+    return [(list(before or after), Request.parse(old)), (list(after or before), Request.parse(new))]

@@ -17,6 +17,7 @@ from typing import Any
 from ..base.errors import SecretsError, VaultError
 from ..base.files import append_line, reserved_json
 from ..base.times import format_now
+from ..catalog import passed_over
 from ..snapshot.chosen import get_moment
 from ..snapshot.manifest import taken_by
 from .node import Restored
@@ -117,9 +118,10 @@ def rescue(node: Restored, patterns: Sequence[str], dest: Path, record: Path, *,
     finds = Finds(Cluster(node.client), patterns)
     snapshot, paths = node.snapshot.to_dict(), sorted(finds.values)
     moment = get_moment(snapshot)
-    lines = [f"This is the state of {moment or 'an unknown time'}, from {snapshot['name']}."]
-    if node.snapshot.log_notes or node.snapshot.rejected or node.snapshot.unreachable:
-        lines.append("NEWER VALUES MAY EXIST: see the warnings above. To request a time, set vault_secrets_snapshot.")
+    lines = []
+    if newer := passed_over.describe(passed_over.list_left_behind(snapshot)):
+        lines += ["NEWER VALUES MAY EXIST. To request another state, set vault_secrets_snapshot.", *newer]
+    lines.append(f"This is the state of {moment or 'an unknown time'}, from {snapshot['name']}.")
     lines += [f"Left out {path}, which is deleted." for path in finds.deleted]
     writes = bool(paths) and not check_mode
     if writes:

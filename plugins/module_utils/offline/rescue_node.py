@@ -33,10 +33,7 @@ def download_state(settings: Settings, work: Path, terminal: Terminal) -> tuple[
     context.say([f"Downloading the snapshot {settings.snapshot}."])
     wanted = find_snapshot(context)
     context.state["chosen"] = wanted.to_dict()
-    skipped = [
-        f"Skipped {one.get('name') or one['store']}: {one['problem']}" for one in wanted.rejected + wanted.unreachable
-    ]
-    for warning in filter(None, (*skipped, *wanted.warnings, wanted.tampering, wanted.rekey)):
+    for warning in filter(None, (*wanted.list_warnings(), wanted.tampering, wanted.rekey)):
         context.warn(warning)
     return context, wanted
 

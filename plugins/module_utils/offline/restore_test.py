@@ -37,7 +37,7 @@ from ..catalog.fetch import FetchResult
 from ..catalog.history import EMPTY, judge_newest, read_history
 from ..catalog.inventory import get_likely_time, take_inventory
 from ..catalog.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_last_passed_test, list_own, make_trial
-from ..catalog.request import LATEST
+from ..catalog.request import NEWEST, Request
 from ..catalog.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
 from ..node import agent_units
 from ..snapshot import manifest as manifests
@@ -201,7 +201,7 @@ def run(
             # Only a test of the stored snapshot itself may judge that snapshot.
             log_problem = str(error)
             with workspace(settings.node.directory, is_scheduled=True) as directory:
-                snapshot = download(settings.stores, snapshot.copy.entry.name, directory)
+                snapshot = download(settings.stores, Request.named(snapshot.copy.entry.name), directory)
                 counts = _restore(settings, snapshot, environ, report["warnings"])
         baseline = {} if accept_loss else _find_baseline(settings.stores, snapshot, report)
         checks.append(COUNTS)
@@ -237,10 +237,10 @@ def _restore(
 def _download_newest(stores: Sequence[Store], directory: Path, report: Report) -> FetchResult:
     """Download the recovery's choice. If that has fallen back to an older snapshot, try the newest one instead."""
     newest = report["snapshot"] = _find_newest(stores)
-    found = download(stores, LATEST, directory)
+    found = download(stores, NEWEST, directory)
     chosen = found.copy.entry.name
     if chosen != newest and any(rejection["name"] == newest for rejection in found.rejected):
-        return download(stores, newest, directory)
+        return download(stores, Request.named(newest), directory)
     report["snapshot"] = chosen
     return found
 

@@ -27,9 +27,10 @@ from ..base.errors import CustodesError, SecretsError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.text import escape_line
 from ..base.times import format_now, parse_time
-from ..catalog.choice import describe_replays
 from ..catalog.fetch import FetchResult
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
+from ..catalog.request import Request
+from ..catalog.retrieval import describe_compared
 from ..snapshot.chosen import Replay, get_moment
 from ..snapshot.manifest import taken_by
 from ..stores import open_store
@@ -100,12 +101,12 @@ class Job:
 
     @contextmanager
     def open_sides(
-        self, name: str, check: Callable[[FetchResult], None], repeats: Replay | None = None
+        self, request: Request, check: Callable[[FetchResult], None], repeats: Replay | None = None
     ) -> Iterator[tuple[Cluster, Cluster]]:
         """Yield the restored snapshot and the live cluster. `check` can refuse the snapshot before it is restored."""
         with workspace(self.node.directory) as work:
-            self.report(f"Downloading the snapshot {name}.")
-            snapshot = download(self.stores, name, work, repeats=repeats)
+            self.report(f"Downloading the snapshot {request.text}.")
+            snapshot = download(self.stores, request, work, repeats=repeats)
             check(snapshot)
             self.report(f"Restoring {snapshot.title} on an isolated node.")
             with restored_node(self.node, snapshot, self.environ) as node, self.log_in() as client:
@@ -132,7 +133,7 @@ class Job:
         }
 
 
-def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_cluster: bool) -> dict[str, Any]:
+def run_comparison(job: Job, request: Request, selection: Selection, *, allow_other_cluster: bool) -> dict[str, Any]:
     """Compare, write the file COMPARISON, and return the module's result. Raises CustodesError."""
     cluster = job.identify()["cluster"]
     facts: dict[str, object] = {}
@@ -153,9 +154,9 @@ def run_comparison(job: Job, name: str, selection: Selection, *, allow_other_clu
                 f"{facts['name']} is from {origin.name}, but the live cluster is named {cluster['name']}. Check that "
                 "it is not from a copy before you restore a secret."
             )
-        facts["warnings"] = [*snapshot.warnings, *snapshot.ignored]
+        facts["warnings"] = [*snapshot.list_warnings(), *snapshot.ignored]
 
-    with job.open_sides(name, check) as (old, new):
+    with job.open_sides(request, check) as (old, new):
         results = secrets_compare.compare(old, new, selection)
         counts, differences = secrets_compare.summarize(
             results, selection, lambda count: job.report(f"Compared {count}.")
@@ -263,7 +264,8 @@ def run_restore(
         return str(file)
 
     rows = []
-    with job.open_sides(comparison["snapshot"]["name"], check, comparison["snapshot"].get("replay")) as (old, new):
+    compared = Request.named(comparison["snapshot"]["name"])
+    with job.open_sides(compared, check, comparison["snapshot"].get("replay")) as (old, new):
         record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), unconfirmed=skipped)
         for number, one in enumerate(chosen, 1):
             facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
@@ -301,7 +303,10 @@ def _summarize(rows: list[dict[str, Any]], skipped: list[str], untried: int, rec
 
 
 def compare_snapshots(
-    sources: Sequence[tuple[Sequence[Store], str]], node: NodeOptions, selection: Selection, environ: Mapping[str, str]
+    sources: Sequence[tuple[Sequence[Store], Request]],
+    node: NodeOptions,
+    selection: Selection,
+    environ: Mapping[str, str],
 ) -> dict[str, Any]:
     """Restore two snapshots one after the other, and compare their objects. Raises CustodesError."""
     with workspace(node.directory) as work, restored_node(node, download(*sources[0], work), environ) as first:
@@ -316,7 +321,7 @@ def compare_snapshots(
         "counts": counts,
         "differences": [{name: getattr(one, name) for name in PUBLIC_FIELDS[:4]} for one in differences],
         "table": [
-            *describe_replays(first.snapshot, second.snapshot),
+            *describe_compared(first.snapshot, second.snapshot),
             *secrets_compare.format_table(differences, counts),
         ],
     }

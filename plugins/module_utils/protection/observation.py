@@ -22,6 +22,7 @@ from ..catalog.fetch import preview
 from ..catalog.history import EMPTY, History, judge_newest, read_history
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
 from ..catalog.proven import Standing, find_escrow_proofs
+from ..catalog.request import Request
 from ..node.agent_needs import FAPOLICYD_ADVICE
 from ..snapshot.passport import get_passport
 from ..stores import open_store
@@ -328,7 +329,7 @@ def _is_usable(escrow: Escrow, history: History) -> bool:
     if has_failed(escrow, history):
         return False
     try:
-        preview([escrow.copy.store], 1, now, MAX_DOWNLOAD, entry.name)
+        preview([escrow.copy.store], 1, now, MAX_DOWNLOAD, Request.named(entry.name))
     except CustodesError:
         return False
     return True

@@ -42,6 +42,18 @@ class Replay(TypedDict):
     base_sha256: str
 
 
+class PassedOver(TypedDict):
+    """A state that has, or may have, newer writes than the chosen one. See docs/reference/recovery-record.md."""
+
+    name: str
+    store: str
+    is_log: bool
+    until: str | None
+    reason: str
+    detail: str
+    request: str
+
+
 class DroppedLeases(TypedDict):
     """The logins that a copy of a snapshot lacks.
 
@@ -78,6 +90,7 @@ class ChosenSnapshot(TypedDict, total=False):
     replay: Replay
     dropped_leases: DroppedLeases
     log_notes: list[str]
+    passed_over: list[PassedOver]
     request: str
     restore_test: RestoreTest | None
     store_clock_offset: int | None

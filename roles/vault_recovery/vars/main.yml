@@ -58,6 +58,8 @@ __vault_recovery_variables:
   replace_confirm: "{{ vault_replace_confirm | default([], true) }}"
   has_takeover_keys: "{{ __vault_takeover_keys is defined }}"
   takeover_result: "{{ __vault_takeover_result | default({}) }}"
+  inventories: "{{ ansible_inventory_sources | default([]) }}"
+  is_in_kit: "{{ vault_kit_url is defined }}"
   typed: "{{ __vault_recovery_interview.answers | default({}) }}"
   versions:
     ansible: "{{ ansible_version.full }}"

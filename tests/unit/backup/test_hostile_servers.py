@@ -28,6 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json, write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import affects_one_item, list_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import TransitSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import cluster_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
@@ -108,7 +109,7 @@ def test_download_stops_at_the_listed_size(tmp_path: Path, monkeypatch: pytest.M
     add(hostile, NOW - DAY, 10)
     add(honest, NOW - DAY, 10)
     monkeypatch.setattr(hostile, "reader", lambda _name: nullcontext([b"\x1f\x8b\x08\x08" + b"a" * 2**21]))
-    result = fetch([hostile, honest], "latest", tmp_path, 1, NOW)
+    result = fetch([hostile, honest], NEWEST, tmp_path, 1, NOW)
     assert "more than the expected" in result.rejected[0]["problem"]
 
 
@@ -156,15 +157,15 @@ def test_rejected_copies_are_limited(tmp_path: Path) -> None:
     add(store, NOW - 200 * DAY, 10)
     for days in range(150):
         store.add(NOW - days * DAY, flagged="forged")
-    assert fetch([store], "latest", tmp_path, 1, NOW).rejected[-1]["name"] == "50 more"
+    assert fetch([store], NEWEST, tmp_path, 1, NOW).rejected[-1]["name"] == "50 more"
 
 
 def test_fetch_repairs_the_local_manifest(tmp_path: Path) -> None:
     store = MemoryStore("a")
     name = add(store, NOW - DAY, 10)
-    fetch([store], name, tmp_path, 1, NOW)
+    fetch([store], Request.parse(name), tmp_path, 1, NOW)
     (tmp_path / f"{name}.json").write_text("damaged")
-    assert fetch([store], name, tmp_path, 1, NOW).changed
+    assert fetch([store], Request.parse(name), tmp_path, 1, NOW).changed
     assert read_json(tmp_path / f"{name}.json") == store.manifests[name]
 
 

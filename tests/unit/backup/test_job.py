@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_r
     describe_kit,
     write_kit_record,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from lab import archives
 from unit.backup.world import NOW, World
 from unit.vault.fake import HEALTH, OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
@@ -600,9 +601,11 @@ class TestKeyGenerations:
 
     def test_fetch_reports_when_the_rekey_happened(self, world: World) -> None:
         self.run_nights(world, "AAABBC")
-        fetched = fetch([world.store("a")], "prod-20261125T020000Z.snap", world.directory, 1, world.now, check=True)
+        fetched = fetch(
+            [world.store("a")], Request.parse("prod-20261125T020000Z.snap"), world.directory, 1, world.now, check=True
+        )
         assert "between 2026-11-27 02:00:00 UTC and 2026-11-28 02:00:00 UTC" in str(fetched.rekey)
-        assert fetch([world.store("a")], "latest", world.directory, 1, world.now).rekey is None
+        assert fetch([world.store("a")], NEWEST, world.directory, 1, world.now).rekey is None
 
 
 @pytest.mark.parametrize("devices", [{"a/": 1}, {"a/": {}}, [1], {"a/": {"type": "http", "options": {"uri": "//["}}}])

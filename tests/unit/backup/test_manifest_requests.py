@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.gener
     estimate_generations,
     read_generations,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
 from hypothesis import given
 from hypothesis import strategies as st
 from lab import archives
@@ -65,7 +66,7 @@ def test_a_host_without_state_reads_no_more_in_a_larger_store(world, tmp_path, r
         assert report.result == "success"
         assert bool(report.destinations[0]["pruned"]) == (rule is TIERS and not manifest)
         backup = len(store.reads)
-        assert fetch([store], "latest", tmp_path, 3, NOW).copy.entry.name == report.snapshot["name"]
+        assert fetch([store], NEWEST, tmp_path, 3, NOW).copy.entry.name == report.snapshot["name"]
         counts.append((backup, len(store.reads) - backup))
     (small, small_latest), (large, large_latest) = counts
     # The order of a backlog changes with each run, and with it the hits in the cache of 64 manifests.

@@ -36,6 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.evide
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch as fetch_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.lineage import Identity, Line
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import judge
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import export
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import lock_store
@@ -190,7 +191,7 @@ def test_staged_snapshots_serve_a_failover(tmp_path, monkeypatch):
     assert {"name": encrypted, "encrypted": True}.items() <= export.find_staged().items()
     identity = (RELEASED / "38bdca7f/configuration_snapshot/test-identity.txt").read_text().strip()
     store = open_store({**options(directory), "age_identity": identity})
-    fetched = fetch_snapshot([store], encrypted, tmp_path / "fetched.snap", 1, now)
+    fetched = fetch_snapshot([store], Request.parse(encrypted), tmp_path / "fetched.snap", 1, now)
     assert fetched.path.read_bytes() == (directory / plain).read_bytes()
 
 

@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job im
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.own_site import OwnSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.standby import run_standby
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites
@@ -184,7 +185,7 @@ class TestStoppedStandby:
         assert estate.stand_by().problems == []
         assert (estate.stage / name).read_bytes() == (estate.store / name).read_bytes()
         stage = open_store({"type": "filesystem", "path": str(estate.stage), "age_identity": identity})
-        assert fetch([stage], "latest", estate.root / "x.snap", 1, estate.now).path.read_bytes() == VALID_ARCHIVE
+        assert fetch([stage], NEWEST, estate.root / "x.snap", 1, estate.now).path.read_bytes() == VALID_ARCHIVE
 
     def test_only_the_record_changes_in_a_failover(self, estate):
         estate.become("b", follows=False, active="b", generation=2)

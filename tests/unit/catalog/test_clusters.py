@@ -9,11 +9,12 @@ from functools import partial
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import MixedClustersError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import (
     choose_in_stores,
     require_one_cluster,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.requirements import (
     Source,
     check_version,
@@ -37,7 +38,9 @@ def write(directory, job, cluster, age, mounts="core/mounts", node="one"):
 
 
 def from_store(directory, name="latest"):
-    fetch_from = partial(fetch, name=name, dest=directory / "download", candidates=3, now=MOMENT, check=True)
+    fetch_from = partial(
+        fetch, request=Request.parse(name), dest=directory / "download", candidates=3, now=MOMENT, check=True
+    )
     return choose_in_stores([open_store(str(directory))], 3, fetch_from).copy.entry.name
 
 

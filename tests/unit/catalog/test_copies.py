@@ -18,11 +18,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     MixedClustersError,
     ProtectionError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import choose_in_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.clusters import is_same_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.lineage import describe_source
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import choose_in_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import _read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
@@ -58,7 +59,9 @@ class Prefix(World):
 
     def choose(self, name="latest", **options):
         dest = self.directory / "download"
-        fetch_from = partial(fetch, name=name, dest=dest, candidates=3, now=self.now, check=True, **options)
+        fetch_from = partial(
+            fetch, request=Request.parse(name), dest=dest, candidates=3, now=self.now, check=True, **options
+        )
         self.chosen = choose_in_stores([self.shared], 3, fetch_from)
         return self.chosen.copy.entry.name
 

@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import fetch as fetch_module
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import FetchResult, fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from lab import archives
 from unit.backup.world import NOW, MemoryStore
@@ -43,7 +44,7 @@ def store() -> MemoryStore:
 def run_fetch(
     dest: Path, *stores: MemoryStore, name: str = "latest", candidates: int = 3, check: bool = False
 ) -> FetchResult:
-    return fetch(stores, name, dest, candidates, NOW, check)
+    return fetch(stores, Request.parse(name), dest, candidates, NOW, check)
 
 
 class TestLatest:
@@ -108,7 +109,7 @@ class TestLatest:
         for name, manifest in ((old, manifests["long name"]), (new, manifests[foreign_object])):
             (directory / name).write_bytes(data)
             (directory / f"{name}.json").write_text(manifest)
-        fetched = fetch([FilesystemStore(str(directory))], "latest", dest, 3, NOW)
+        fetched = fetch([FilesystemStore(str(directory))], NEWEST, dest, 3, NOW)
         assert fetched.copy.entry.name == old
         ((problem, name),) = ((rejection["problem"], rejection["name"]) for rejection in fetched.rejected)
         assert name == new

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.risks import find_risks
 from lab import archives
 from unit.backup.test_job import serve, world  # noqa: F401 - world is a fixture
@@ -60,4 +61,4 @@ def test_check_mode_compares_a_snapshot_with_its_manifest(tmp_path: Path, forged
     name = add(store := MemoryStore("a"), NOW)
     store.manifests[name].update(forged, passport=None)
     with pytest.raises(CustodesError, match="but its manifest"):
-        fetch([store], name, tmp_path, 1, NOW, check=True)
+        fetch([store], Request.parse(name), tmp_path, 1, NOW, check=True)

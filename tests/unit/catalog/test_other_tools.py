@@ -31,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.diff 
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.inventory import take_inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.restore_test import _find_newest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.compression import unwrap
@@ -108,11 +109,11 @@ def test_every_consumer_takes_the_newest(make_store, tmp_path, name):
     assert [one["name"] for one in summary["snapshots"]] == [name, "z.snap"]
     assert (summary["latest"]["name"], summary["stores"][0]["ignored"]) == (name, [])
     for wanted, changed in (("latest", True), (name, False), (NOW.isoformat(), False)):
-        result = fetch([store], wanted, tmp_path, 1, NOW)
+        result = fetch([store], Request.parse(wanted), tmp_path, 1, NOW)
         assert (result.path.parent, result.path.read_bytes(), result.changed) == (tmp_path, days_ago(1), changed)
         assert (result.manifest, result.copy.entry.taken_at, result.rejected) == (None, NOW - DAY, [])
     assert _find_newest([store]) == name
-    assert compare([([store], "previous"), ([store], "latest")], tmp_path)["snapshots"] == ["z.snap", name]
+    assert compare([([store], Request.parse("previous")), ([store], NEWEST)], tmp_path)["snapshots"] == ["z.snap", name]
     assert snapshot_tools._verify([store], SimpleNamespace(names=[name], dest=str(tmp_path)))[0]["ok"]
     if isinstance(store, FilesystemStore):
         assert find(tmp_path / "store", 1, NOW).path == tmp_path / "store" / name
@@ -123,19 +124,19 @@ def test_latest_prefers_a_manifest_and_names_what_it_skips(make_store, tmp_path)
     skipped = ["staging/", "2026-11-23/staging/", "b.snap.zst", "c.snap.part"]
     files = {name + "x.snap" * name.endswith("/"): days_ago(1) for name in newer + skipped}
     store = make_store({**OWN_FILES, **files, "older.snapshot": days_ago(9)})
-    result = fetch([store], "latest", tmp_path, 3, NOW)
+    result = fetch([store], NEWEST, tmp_path, 3, NOW)
     assert (result.copy.entry.name, sorted(one["name"] for one in result.rejected)) == (OWN, newer)
     for text in (str(result.to_dict()["ignored"]), str(summarize_stores([store], 5, NOW)["table"])):
         assert [name for name in skipped if name in text] == skipped
-    assert fetch([store], "previous", tmp_path, 3, NOW).copy.entry.name == "older.snapshot"
+    assert fetch([store], Request.parse("previous"), tmp_path, 3, NOW).copy.entry.name == "older.snapshot"
     assert _find_newest([store]) == OWN
 
 
 def test_other_files_are_named_and_used_only_by_name(make_store, tmp_path):
     store = make_store({"nightly": days_ago(1), "staging/x.snap": days_ago(1)})
     with pytest.raises(SnapshotError, match=r"staging/.*nightly"):
-        fetch([store], "latest", tmp_path, 3, NOW)
-    assert fetch([store], "nightly", tmp_path, 1, NOW).path.read_bytes() == days_ago(1)
+        fetch([store], NEWEST, tmp_path, 3, NOW)
+    assert fetch([store], Request.parse("nightly"), tmp_path, 1, NOW).path.read_bytes() == days_ago(1)
 
 
 @pytest.mark.parametrize("name", ["2026-11-23/node.snap", "a.snapshot", "a.snap.gz"])
@@ -149,7 +150,7 @@ def test_retention_can_neither_see_nor_delete_these_names(make_store, name):
 def test_empty_files_are_named_and_do_not_hide_a_snapshot(make_store, tmp_path):
     empty = {f"2026-11-23-00{minute:02}.snap": b"" for minute in range(30)}
     store = make_store({**empty, "2026-11-20.snap": days_ago(4)})
-    result = fetch([store], "latest", tmp_path, 1, NOW)
+    result = fetch([store], NEWEST, tmp_path, 1, NOW)
     assert (result.copy.entry.name, result.rejected[0]["name"]) == ("2026-11-20.snap", max(empty))
     assert _find_newest([store]) == max(empty)
 
@@ -159,7 +160,10 @@ def test_requests_do_not_grow_with_the_number_of_days(tmp_path):
     inventory = take_inventory([store])
     assert (len(inventory.copies), inventory.foreign[0].entry.taken_at) == (400, NOW)
     assert (client.list_objects_v2.call_count, client.get_object.call_count) == (2, 20)
-    assert fetch([store], (NOW - 299.5 * DAY).isoformat(), tmp_path, 1, NOW).copy.entry.taken_at == NOW - 300 * DAY
+    assert (
+        fetch([store], Request.parse((NOW - 299.5 * DAY).isoformat()), tmp_path, 1, NOW).copy.entry.taken_at
+        == NOW - 300 * DAY
+    )
 
 
 def test_upload_sends_the_inner_snapshot_and_notices_a_change(tmp_path):

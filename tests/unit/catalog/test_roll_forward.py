@@ -19,7 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import diff, roll_forward
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import fetch_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job as lost_window
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import kinds
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.changes import Timeline
@@ -82,7 +83,7 @@ class Cluster(Server):
 
     def fetch(self, name="latest", *, others=(), file="", check=False):
         (dest := self.path.with_name("out")).mkdir(exist_ok=True)
-        return fetch_state([*others, self.store], name, dest / file, 3, check)
+        return fetch_state([*others, self.store], Request.parse(name), dest / file, 3, check)
 
     def get_segment(self, index):
         [path] = self.path.glob(f"log/*/*/*-entries-{index - 1}.*-{index}.*")
@@ -135,7 +136,7 @@ def test_an_idle_cluster_loses_no_time_and_keeps_its_sealed_snapshot(cluster):
 def test_only_latest_stops_before_a_mass_deletion(cluster):
     cluster.ship(*map(delete, SECRETS))
     cluster.back_up(flagged="it has fewer keys")
-    end = cluster.ship()
+    end = cluster.ship().replace(".000", "")
     found = cluster.fetch()
     assert (cluster.has(found, 103), "mass deletion" in found.log_notes[0], end in found.log_notes[0]) == (True,) * 3
     assert cluster.has(cluster.fetch(end), cluster.index)
@@ -213,10 +214,8 @@ def test_a_store_without_an_archive_costs_one_listing(cluster):
 
 
 def test_diff_compares_two_moments(cluster, tmp_path):
-    assert (
-        diff.compare([([cluster.store], cluster.times[0]), ([cluster.store], "latest")], tmp_path)["counts"]["added"]
-        == 2
-    )
+    sources = [([cluster.store], Request.parse(cluster.times[0])), ([cluster.store], NEWEST)]
+    assert diff.compare(sources, tmp_path)["counts"]["added"] == 2
 
 
 def test_a_copied_directory_needs_the_key_or_consent(cluster):

@@ -13,6 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.description import describe
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.diagnosis import explain_key_shares
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.encrypted import EncryptedStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
@@ -48,7 +49,7 @@ def test_every_result_has_the_same_time(tmp_path, name, data, manifest, expected
         describe(tmp_path / name),
         find(tmp_path, 1, NOW).to_dict(),
         find(tmp_path / name, 1, NOW).to_dict(),
-        fetch([store], name, tmp_path / "copy.snap", 1, NOW, check=True).to_dict(),
+        fetch([store], Request.parse(name), tmp_path / "copy.snap", 1, NOW, check=True).to_dict(),
         summarize_stores([store], 5, NOW)["snapshots"][0],
     ]
     assert [result["taken_at"] for result in results] == [expected] * 5
@@ -79,7 +80,9 @@ def test_keywords_and_times_select_by_the_manifest(tmp_path):
     put(tmp_path, "unknown.snap", archives.dated(0), format=1)
 
     def choose(name):
-        return fetch([FilesystemStore(str(tmp_path))], name, tmp_path / "x.snap", 3, NOW, check=True).copy.entry.name
+        return fetch(
+            [FilesystemStore(str(tmp_path))], Request.parse(name), tmp_path / "x.snap", 3, NOW, check=True
+        ).copy.entry.name
 
     names = ("latest", "previous", (NOW - 2.5 * DAY).isoformat())
     assert [choose(name) for name in names] == ["a.snap", "b.snap", "c.snap"]

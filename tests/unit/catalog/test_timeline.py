@@ -63,7 +63,7 @@ def test_starts(chains, until, expected):
 )
 def test_the_index_decides_between_replays(earlier, expected):
     replays = [(Start(A10, A, Role.EARLIER), earlier), (Start(A20, A, Role.CHOSEN), Reach(20, 2030))]
-    assert timeline.choose(replays, 2030) == expected
+    assert timeline.rank_replays(replays, 2030) == expected
 
 
 @pytest.mark.parametrize(

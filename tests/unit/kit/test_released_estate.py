@@ -12,9 +12,10 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import restore_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_datetime
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.evidence import read_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import read_kit_record
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit import directory as kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import read_servers
@@ -55,7 +56,7 @@ def test_the_servers_open_whole_and_survive_an_update(path, source, variables): 
 
 def test_the_log_gives_the_state_that_the_release_has_recovered(store, tmp_path):
     recovered = load("rebuild_journal/8.json")["snapshot"]
-    found = fetch_state([store], "latest", tmp_path, 3)
+    found = fetch_state([store], NEWEST, tmp_path, 3)
     assert found.info.index > found.base.info.index
     assert (found.info.index, found.info.state_size) == (recovered["index"], recovered["state_size"])
     assert (found.info.key_counts, found.log_notes) == (recovered["key_counts"], [])

@@ -447,7 +447,7 @@ def test_summary_has_the_age_the_rejected_snapshots_and_the_required_throughput(
     text = "\n".join(describe_plan(inputs, plan(inputs), NOW))
     for expected in (
         "1 h 30 min ago",
-        "Skipped snapshot newer.snap: it is truncated",
+        "Skipped newer.snap in its store: it is truncated",
         "30 MB/s",
         THIRD,
         "Login: approle",

@@ -4,6 +4,7 @@
 """Test single steps of a recovery. The nodes, the store and the upload are simulated."""
 
 from contextlib import nullcontext
+from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -16,7 +17,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RecoveryError,
     VaultApiError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import Copy
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import FetchResult
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import PROOF, RESTORE, make_trial
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import canary_steps, join_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import context as context_module
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
@@ -29,6 +33,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
     RestorePlan,
     RestoreRun,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import UNKNOWN_TIME
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import StoredSnapshot
 from unit.vault.fake import URL, errors, node
 
 NODE = "https://vault-1.example.com:443"
@@ -37,10 +43,11 @@ RESTORED = SimpleNamespace(cluster_id="restored", seconds={}, sealed=False, lead
 
 
 def found(address=None):
-    nothing = {"unreachable": [], "warnings": [], "alternatives": [], "manifest": None, "tampering": ""}
-    copy = Mock(listing=[], store=Mock(read_manifest=lambda _name: None))
-    chosen = {**CHOSEN, "name": "a.snap", "taken_at": None, "manifest": {"node": address}}
-    return Mock(**nothing, replay=None, log_notes=[], copy=copy, to_dict=lambda: chosen)
+    entry = StoredSnapshot("a.snap", UNKNOWN_TIME, 1, False)
+    result = FetchResult(Copy(Mock(read_manifest=lambda _name: None), entry), Path("a.snap"), None)
+    result.request = Request.named("a.snap")
+    result.to_dict = lambda: {**CHOSEN, "name": "a.snap", "taken_at": None, "manifest": {"node": address}}
+    return result
 
 
 def choose(context, monkeypatch, address):

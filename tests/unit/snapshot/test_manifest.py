@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.description import describe
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import (
     RunResult,
@@ -217,7 +218,7 @@ def test_random_manifests_raise_only_documented_errors(changed: dict[str, Any]) 
             description = describe(path)
             store = FilesystemStore(directory)
             with suppress(SnapshotError):
-                fetch([store], path.name, Path(directory, "fetched.snap"), 1, HALF_PAST_FIVE)
+                fetch([store], Request.parse(path.name), Path(directory, "fetched.snap"), 1, HALF_PAST_FIVE)
             summarize_stores([store], 5, HALF_PAST_FIVE)
         except NewerFormatError:
             assert changed["format"] > 1

@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from botocore.exceptions import ClientError
@@ -49,7 +50,7 @@ def make_bucket(client: Any, archived: list[str], data: bytes = DATA) -> S3Store
 
 @pytest.mark.parametrize("check", [False, True])
 def test_snapshot_is_fetched_by_name_without_its_manifest(client: Any, tmp_path: Path, check: bool) -> None:
-    fetched = fetch([make_bucket(client, [f"{NAMES[0]}.json"])], NAMES[0], tmp_path, 1, NOW, check)
+    fetched = fetch([make_bucket(client, [f"{NAMES[0]}.json"])], Request.parse(NAMES[0]), tmp_path, 1, NOW, check)
 
     assert (fetched.manifest, fetched.rejected, fetched.to_dict()["verified"]) == (None, [], True)
     assert [file.read_bytes() for file in tmp_path.iterdir()] == ([] if check else [DATA])
@@ -62,25 +63,27 @@ def test_copy_with_a_readable_manifest_is_preferred(client: Any, tmp_path: Path)
     other = MemoryStore("other")
     name = add(other, NOW)
 
-    assert fetch([make_bucket(client, [f"{name}.json"]), other], name, tmp_path, 1, NOW).copy.store is other
+    assert (
+        fetch([make_bucket(client, [f"{name}.json"]), other], Request.parse(name), tmp_path, 1, NOW).copy.store is other
+    )
 
 
 def test_damaged_snapshot_is_still_rejected(client: Any, tmp_path: Path) -> None:
     with pytest.raises(SnapshotError, match="Cannot find a valid snapshot"):
-        fetch([make_bucket(client, [f"{NAMES[0]}.json"], DATA[:-1])], NAMES[0], tmp_path, 1, NOW)
+        fetch([make_bucket(client, [f"{NAMES[0]}.json"], DATA[:-1])], Request.parse(NAMES[0]), tmp_path, 1, NOW)
     assert not list(tmp_path.iterdir())
 
 
 @pytest.mark.parametrize("suffix", ["", ".json"], ids=["snapshots", "manifests"])
 def test_archived_objects_do_not_use_up_the_candidates(client: Any, tmp_path: Path, suffix: str) -> None:
-    fetched = fetch([make_bucket(client, [name + suffix for name in NAMES[:4]])], "latest", tmp_path, 3, NOW)
+    fetched = fetch([make_bucket(client, [name + suffix for name in NAMES[:4]])], NEWEST, tmp_path, 3, NOW)
 
     assert (fetched.copy.entry.name, [entry["name"] for entry in fetched.rejected]) == (NAMES[4], NAMES[:4])
 
 
 def test_message_is_short_and_names_the_next_step_if_all_manifests_are_archived(client: Any, tmp_path: Path) -> None:
     with pytest.raises(SnapshotError, match="request the snapshot by name") as caught:
-        fetch([make_bucket(client, [f"{name}.json" for name in NAMES])], "latest", tmp_path, 3, NOW)
+        fetch([make_bucket(client, [f"{name}.json" for name in NAMES])], NEWEST, tmp_path, 3, NOW)
 
     assert "5 more copies were rejected" in str(caught.value)
     assert f"{NAMES[7]} in" not in str(caught.value)

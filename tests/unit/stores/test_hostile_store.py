@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.take i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, S3Error
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import _find_existing
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import lock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
@@ -65,13 +66,13 @@ EDITED = {"name": NEW, "taken_at": (NOW - DAY).isoformat()}
 def test_old_snapshot_under_a_newer_name(directory: Path, tmp_path: Path, changes: dict[str, Any]) -> None:
     copy_old(directory, NEW, **changes)
     store = FilesystemStore(str(directory))
-    for result in (fetch([store], "latest", tmp_path, 1, NOW), find(directory, 1, NOW)):
+    for result in (fetch([store], NEWEST, tmp_path, 1, NOW), find(directory, 1, NOW)):
         assert result.copy.entry.name == GOOD
         assert [(entry["name"], "older snapshot" in entry["problem"]) for entry in result.rejected] == [(NEW, True)]
-    assert "is flagged" in fetch([store], NEW, tmp_path, 1, NOW).warnings[0]
+    assert "is flagged" in fetch([store], Request.parse(NEW), tmp_path, 1, NOW).warnings[0]
     summary = summarize_stores([store], 5, NOW)
     assert summary["latest"]["name"] == GOOD
-    assert [line.split()[0] for line in summary["table"] if "flagged" in line] == [NEW]
+    assert [line.split()[0] for line in summary["table"] if "  flagged" in line] == [NEW]
     upload = run_retention(store)
     assert upload.pruned == [OLD]
     assert NEW in upload.warnings[0]
@@ -80,7 +81,7 @@ def test_old_snapshot_under_a_newer_name(directory: Path, tmp_path: Path, change
 def test_old_snapshot_under_a_name_without_a_timestamp(directory: Path, tmp_path: Path) -> None:
     copy_old(directory, "z.snap", name="z.snap")
     store = FilesystemStore(str(directory))
-    assert fetch([store], "latest", tmp_path, 1, NOW).copy.entry.name == GOOD
+    assert fetch([store], NEWEST, tmp_path, 1, NOW).copy.entry.name == GOOD
     single = find(directory / "z.snap", 1, NOW)
     assert (single.copy.entry.taken_at, (single.manifest or {})["flagged"]) == (NOW - 9 * DAY, None)
     assert run_retention(store).pruned == [OLD, "z.snap"]
@@ -88,7 +89,7 @@ def test_old_snapshot_under_a_name_without_a_timestamp(directory: Path, tmp_path
 
 def test_forged_index_is_rejected(directory: Path, tmp_path: Path) -> None:
     copy_old(directory, NEW, **EDITED, index=30)
-    result = fetch([FilesystemStore(str(directory))], "latest", tmp_path, 3, NOW)
+    result = fetch([FilesystemStore(str(directory))], NEWEST, tmp_path, 3, NOW)
     assert result.copy.entry.name == GOOD
     assert "its Raft index is 10, but its manifest has 30" in result.rejected[0]["problem"]
 
@@ -96,7 +97,7 @@ def test_forged_index_is_rejected(directory: Path, tmp_path: Path) -> None:
 def test_renamed_old_snapshot_causes_only_a_warning_if_the_original_is_deleted(directory: Path, tmp_path: Path) -> None:
     copy_old(directory, NEW, **EDITED)
     (directory / OLD).unlink()
-    result = fetch([FilesystemStore(str(directory))], "latest", tmp_path, 3, NOW)
+    result = fetch([FilesystemStore(str(directory))], NEWEST, tmp_path, 3, NOW)
     assert result.copy.entry.name == NEW
     assert f"lower Raft index than the older snapshot {GOOD}" in result.warnings[0]
 
@@ -106,7 +107,7 @@ def test_many_damaged_manifests_hide_nothing(directory: Path, tmp_path: Path) ->
         (directory / name_at(NOW - day * DAY)).write_bytes(b"x")
         (directory / f"{name_at(NOW - day * DAY)}.json").write_text("[" * 200_000)
     store = FilesystemStore(str(directory))
-    assert fetch([store], "latest", tmp_path, 3, NOW).copy.entry.name == GOOD
+    assert fetch([store], NEWEST, tmp_path, 3, NOW).copy.entry.name == GOOD
     assert summarize_stores([store], 5, NOW)["latest"]["name"] == GOOD
     assert _find_existing(store, "0" * 64) is None
     upload = run_retention(store)
@@ -121,7 +122,7 @@ def test_wrong_value_in_each_manifest_field(directory: Path, tmp_path: Path) -> 
     for body in hostile({**json.loads(path.read_text()), **optional}):
         path.write_bytes(body)
         assert summarize_stores([store], 5, NOW)["latest"]
-        assert fetch([store], "latest", tmp_path, 3, NOW, check=True)
+        assert fetch([store], NEWEST, tmp_path, 3, NOW, check=True)
 
 
 def test_refused_deletions_do_not_stop_retention() -> None:
@@ -141,15 +142,15 @@ def test_refused_deletions_do_not_stop_retention() -> None:
 @pytest.mark.parametrize("changes", [{"cluster_id": "other"}, {"escrow_of": {"index": 1}}, {"index": 30}])
 def test_edited_manifest_does_not_hide_a_copy(directory: Path, tmp_path: Path, changes: dict[str, Any]) -> None:
     copy_old(directory, NEW, **EDITED, **changes)
-    for result in (fetch([FilesystemStore(str(directory))], "latest", tmp_path, 3, NOW), find(directory, 3, NOW)):
+    for result in (fetch([FilesystemStore(str(directory))], NEWEST, tmp_path, 3, NOW), find(directory, 3, NOW)):
         assert (result.copy.entry.name, [entry["name"] for entry in result.rejected]) == (GOOD, [NEW])
 
 
 def test_forged_index_is_rejected_if_the_file_was_already_downloaded(directory: Path, tmp_path: Path) -> None:
     copy_old(directory, NEW, **EDITED, index=30)
     store, dest = FilesystemStore(str(directory)), tmp_path / "vault.snap"
-    fetch([store], OLD, dest, 1, NOW)
-    assert fetch([store], "latest", dest, 3, NOW).copy.entry.name == GOOD
+    fetch([store], Request.parse(OLD), dest, 1, NOW)
+    assert fetch([store], NEWEST, dest, 3, NOW).copy.entry.name == GOOD
 
 
 def test_copy_without_a_manifest_in_a_directory(directory: Path) -> None:
@@ -163,7 +164,7 @@ def test_decoy_does_not_hide_a_higher_index(directory: Path, tmp_path: Path, has
     copy_old(directory, name_at(NOW - 2 * DAY), name=None, taken_at=None, sha256="0" * 64, index=1)
     if not has_original:
         (directory / OLD).unlink()
-    for result in (fetch([FilesystemStore(str(directory))], "latest", tmp_path, 3, NOW), find(directory, 3, NOW)):
+    for result in (fetch([FilesystemStore(str(directory))], NEWEST, tmp_path, 3, NOW), find(directory, 3, NOW)):
         if has_original:
             assert result.copy.entry.name == GOOD
         else:
@@ -172,7 +173,10 @@ def test_decoy_does_not_hide_a_higher_index(directory: Path, tmp_path: Path, has
 
 def test_flag_reason_is_one_short_line(directory: Path, tmp_path: Path) -> None:
     copy_old(directory, NEW, flagged="x\nPLAY RECAP" + "y" * 100_000)
-    for result in (fetch([FilesystemStore(str(directory))], NEW, tmp_path, 1, NOW), find(directory / NEW, 1, NOW)):
+    for result in (
+        fetch([FilesystemStore(str(directory))], Request.parse(NEW), tmp_path, 1, NOW),
+        find(directory / NEW, 1, NOW),
+    ):
         [warning] = result.warnings
         assert warning.isprintable()
         assert len(warning) < 2000
@@ -221,4 +225,4 @@ def test_snapshot_that_the_listing_omits_can_be_fetched_by_name(directory: Path,
         def list_snapshots(self) -> list[Any]:
             return [entry for entry in super().list_snapshots() if entry.name != GOOD]
 
-    assert fetch([ForgetfulStore(str(directory))], GOOD, tmp_path, 1, NOW).copy.entry.name == GOOD
+    assert fetch([ForgetfulStore(str(directory))], Request.parse(GOOD), tmp_path, 1, NOW).copy.entry.name == GOOD

@@ -31,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copie
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import describe_not_found, fetch, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.generations import read_generations
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
@@ -174,7 +175,7 @@ def test_snapshot_whose_manifest_has_disappeared_is_not_the_latest(tmp_path: Pat
     store, data = MemoryStore("a"), archives.archive()
     older = store.add(NOW - DAY, data, sha256=hashlib.sha256(data).hexdigest(), index=None)
     store.manifests[store.add(NOW, data)] = None  # type: ignore[assignment]
-    assert fetch([store], "latest", tmp_path, 3, NOW).copy.entry.name == older
+    assert fetch([store], NEWEST, tmp_path, 3, NOW).copy.entry.name == older
 
 
 def test_loss_that_only_the_store_shows_stays_flagged(world: World) -> None:  # noqa: F811
@@ -216,7 +217,7 @@ def test_fetch_rejects_a_manifest_that_grows_too_large(tmp_path: Path) -> None:
     manifest.update(flagged="\u200b" * 1000, x="")
     manifest["x"] = "a" * (2**20 - 2 - len(json.dumps(manifest, indent=2)))
     with pytest.raises(CustodesError, match="larger"):
-        fetch([store], name, tmp_path, 1, NOW)
+        fetch([store], Request.parse(name), tmp_path, 1, NOW)
 
 
 def test_deleted_name_is_forgotten_before_it_can_be_added_again(world: World, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
@@ -250,16 +251,16 @@ def test_file_with_an_invalid_name_is_reported(tmp_path: Path) -> None:
     store = FilesystemStore(str(directory))
     (directory / "env=prod-20260102T000000Z.snap").write_bytes(archives.archive())
     shown = "env?prod-20260102T000000Z.snap"
-    for choose in (lambda: find(directory, 3, NOW), lambda: fetch([store], "latest", tmp_path, 3, NOW)):
+    for choose in (lambda: find(directory, 3, NOW), lambda: fetch([store], NEWEST, tmp_path, 3, NOW)):
         with pytest.raises(CustodesError, match=re.escape(shown)):
             choose()
     for name, is_newer in (("prod-20260101T000000Z.snap", True), ("prod-20260103T000000Z.snap", False)):
         (directory / name).write_bytes(archives.archive())
         store.write_manifest(name, {"name": name, "sha256": hashlib.sha256(archives.archive()).hexdigest()})
-        for result in (find(directory, 3, NOW), fetch([store], "latest", tmp_path, 3, NOW)):
+        for result in (find(directory, 3, NOW), fetch([store], NEWEST, tmp_path, 3, NOW)):
             assert shown in result.warnings[-1]
             assert [entry["name"] for entry in result.rejected] == [shown] * is_newer
-        assert fetch([store], name, tmp_path, 3, NOW).warnings == []
+        assert fetch([store], Request.parse(name), tmp_path, 3, NOW).warnings == []
     summary = summarize_stores([store], 5, NOW)
     assert shown in summary["table"][-1]
     assert shown in summary["stores"][0]["warnings"][-1]
@@ -375,11 +376,11 @@ def test_fetch_reports_a_newer_snapshot_without_a_manifest(tmp_path: Path) -> No
     store = MemoryStore("a")
     add(store, NOW - 2 * DAY)
     newer = store.add(NOW - DAY, archives.dated((NOW - DAY).timestamp()), none=True)
-    assert [entry["name"] for entry in fetch([store], "latest", tmp_path, 3, NOW).rejected] == [newer]
+    assert [entry["name"] for entry in fetch([store], NEWEST, tmp_path, 3, NOW).rejected] == [newer]
 
 
 def test_old_copy_that_is_requested_by_name_has_its_real_time(tmp_path: Path) -> None:
     store = MemoryStore("a")
     old, name = add(store, NOW - 30 * DAY), f"prod-{NOW:%Y%m%dT%H%M%SZ}.snap"
     store.data[name], store.manifests[name] = store.data[old], store.manifests[old]
-    assert fetch([store], name, tmp_path, 3, NOW).to_dict()["taken_at"] == (NOW - 30 * DAY).isoformat()
+    assert fetch([store], Request.parse(name), tmp_path, 3, NOW).to_dict()["taken_at"] == (NOW - 30 * DAY).isoformat()

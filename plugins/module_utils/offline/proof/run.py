@@ -15,7 +15,7 @@ from ...base.times import format_utc
 from ...catalog.evidence import add_trial, summarize_found
 from ...catalog.fetch import FetchResult
 from ...catalog.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Trial, make_trial
-from ...catalog.request import LATEST
+from ...catalog.request import NEWEST
 from ...recovery.engine import manifest_defaults
 from ...stores import open_store
 from ...stores.base import Store
@@ -43,7 +43,7 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
     started_at = time.time()
     with workspace(request.node.directory) as directory:
         try:
-            snapshot = download(stores, LATEST, directory, request.recovery.snapshot_candidates, request.recovery.seal)
+            snapshot = download(stores, NEWEST, directory, request.recovery.snapshot_candidates, request.recovery.seal)
         except SnapshotError as error:
             _store(recording, make_trial(PROOF, time.time(), {}, failed=[RESTORE], problem=str(error)))
             raise
@@ -58,7 +58,7 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
             upgrade = Comparison(request, bench, rehearsal.quorum).run(rehearsal.restorable, passport["seal_type"])
     checks = _complete(rehearsal, has_escrow=passport["seal_type"] != "shamir")
     trial = _make_trial(rehearsal, snapshot)
-    notes = [f"{one['name']} is newer, but a recovery skips it: {one['problem']}" for one in snapshot.rejected]
+    notes = []
     if snapshot.replay:
         notes.append(f"The proof has used {snapshot.title}.")
     if trial["passed"] or trial["failed"]:
@@ -70,7 +70,7 @@ def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool =
         "snapshot": f"{snapshot.copy.store.label}/{snapshot.copy.entry.name}",
         "checks": [{"id": name, "title": TITLES[name], **check._asdict()} for name, check in checks.items()],
         "upgrade": upgrade.to_dict() if upgrade else None,
-        "notes": [*snapshot.warnings, *filter(None, [snapshot.tampering]), *notes],
+        "notes": [*snapshot.list_warnings(), *filter(None, [snapshot.tampering]), *notes],
         "source": _describe_source(snapshot, started_at),
     }
 

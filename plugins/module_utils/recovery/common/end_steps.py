@@ -14,6 +14,7 @@ from ..report.files import require_canary_step, write_metrics, write_record
 from ..report.record import RECOVERED
 from ..report.summary import result_lines
 from .lock_steps import unlock
+from .newer_command import build_command
 
 
 def finish(context: Context) -> None:
@@ -35,7 +36,8 @@ def end_run(context: Context, status: str, problem: str | None = None, title: st
     """Write the record and the metrics, and return the result of `write_record`. `title` names the failed step."""
     settings = context.settings
     now = datetime.now(timezone.utc)
-    run_result = RunResult(status, settings.rto, settings.rpo, problem, title, settings.versions)
+    command = build_command(context) if status == RECOVERED else ""
+    run_result = RunResult(status, settings.rto, settings.rpo, problem, title, settings.versions, command)
     result = write_record(context.journal, run_result, now)
     if not context.run.check_mode:
         result = write_metrics(settings.metrics_file, result, now)

@@ -66,6 +66,7 @@ class Settings:
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
         binary: the variable vault_binary.
         has_takeover_keys, takeover_result: what the task files of a takeover have registered.
+        inventories, is_in_kit: how ansible-playbook was called, for a command that addresses the same nodes.
         typed: the answer to each `Question` by its name, which is None without a terminal.
         typed_confirmation and the other ``typed_`` options: the answers to the prompts. None until the prompt.
     """
@@ -133,6 +134,8 @@ class Settings:
     ask_token: bool = False
     has_takeover_keys: bool = False
     takeover_result: dict[str, Any] = field(default_factory=dict)
+    inventories: list[str] = field(default_factory=list)
+    is_in_kit: bool = False
     typed: dict[str, Any] = field(default_factory=dict)
     typed_confirmation: str | None = None
     typed_token: str | None = None

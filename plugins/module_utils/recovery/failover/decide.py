@@ -19,6 +19,7 @@ from ..engine.run import Failure
 from ..engine.settings import Settings
 from ..engine.step import BaseStep, Procedure
 from ..restore import decide as restore
+from ..restore.progress import RestoreRun
 from ..restore.steps import Step as RestoreStep
 from .cases import HandOver, MoveVotes, Promote, RestoreStaged, takes_last_snapshot
 from .plan import SitePlan
@@ -123,6 +124,8 @@ def _restore_staged(journal: Journal, settings: Settings, observe: Observe) -> I
     if journal.get(FailoverRun).needs_age_key:
         yield Step.ASK_AGE_KEY
     yield Step.CHOOSE
+    if journal.get(RestoreRun).asks_for_state:
+        yield Step.ASK_STATE
     yield from restore.prepare(journal, settings, observe)
     yield from restore.restore_and_verify(journal, settings)
     yield from _MOVE_CLIENTS

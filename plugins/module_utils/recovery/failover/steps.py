@@ -5,9 +5,11 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from ..common import canary_steps, end_steps, prompts
 from ..engine.step import BaseStep, Prompt, Work
-from ..restore import verify_steps
+from ..restore import newer_state, verify_steps
 from . import closing_steps, fence_steps, preflight_steps, snapshot_steps, vote_steps
 from .site_requests import on_sites, require
 
@@ -62,6 +64,7 @@ class Step(BaseStep):
     # The snapshot of Vault. The restore's own steps follow CHOOSE.
     ASK_AGE_KEY = Work(1, need=prompts.AGE_KEY)
     CHOOSE = Work(1, snapshot_steps.choose)
+    ASK_STATE = Work(1, partial(newer_state.apply_answer, snapshot_steps.choose), newer_state.QUESTION)
     BLOCK_CLIENTS = Work(
         3,
         require("block the clients on the standby nodes"),

@@ -32,6 +32,7 @@ class RunResult:
         problem: the reason for the failure.
         failed_task: the name of the task that failed.
         versions: versions of Ansible and other programs, by name.
+        newer_command: the command that restores a newer state than this recovery has, or "".
     """
 
     status: str
@@ -40,6 +41,7 @@ class RunResult:
     problem: str | None = None
     failed_task: str | None = None
     versions: Mapping[str, Any] = field(default_factory=dict)
+    newer_command: str = ""
 
 
 def build_record(journal: Journal, run_result: RunResult, now: datetime) -> RecoveryRecord:
@@ -116,6 +118,14 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["snapshot"]["replay"] = replay
     if log_notes := snapshot.get("log_notes"):
         record["snapshot"]["log_notes"] = log_notes
+    if passed_over := snapshot.get("passed_over"):
+        record["snapshot"]["passed_over"] = passed_over
+    if run_result.newer_command:
+        record["newer_command"] = run_result.newer_command
+    if kit_warnings := data.get("kit_warnings"):
+        record["kit_warnings"] = kit_warnings
+    if moved_to := data.get("moved_to"):
+        record["moved_to"] = moved_to
     if dropped := snapshot.get("dropped_leases"):
         record["snapshot"]["dropped_leases"] = dropped
     if backups := data.get("backups"):
@@ -166,9 +176,7 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     if (journal.get("snapshot") or {}).get("dropped_leases"):
         node_problems.append(
             "When the clients have logged in again, run 'vault write -f auth/token/tidy'. It removes the accessors of "
-            "the tokens that were left out, and revokes their dynamic secrets. When the server logs 'finished tidy', "
-            "run 'custodes snapshot --once --accept-flagged' on the leader. Until then, the backups can take the tidy "
-            "for a loss of data, and 'latest' stays before it."
+            "the tokens that were left out, and revokes their dynamic secrets."
         )
     node_problems += journal.get("rebuild", {}).get("actions", ())
     node_problems += journal.get("rebuild", {}).get("todo", ())

@@ -23,10 +23,12 @@ from .summary import (
     advise,
     describe_backups,
     describe_dropped,
+    describe_left_behind,
     describe_loss,
     get_kind,
     get_objective,
     is_lossless,
+    list_other_rejections,
     list_other_safety_snapshots,
     name_data,
     name_rpo,
@@ -132,7 +134,7 @@ def _describe_age(record: RecoveryRecord) -> str:
 
 
 def _collect_warnings(record: RecoveryRecord, manifest: Manifest) -> list[str]:
-    messages = list(record["required_actions"])
+    messages = [*describe_left_behind(record), *record["required_actions"]]
     if "backups" in record and not record["backups"]["running"]:
         messages.append(f"Backups: {describe_backups(record['backups'])}")
     if record["rto_met"] is False:
@@ -149,7 +151,7 @@ def _collect_warnings(record: RecoveryRecord, manifest: Manifest) -> list[str]:
         messages.append(f"The snapshot was flagged when it was taken: {manifest['flagged']}")
     messages += [
         f"A newer snapshot could not be used: {_format_rejection(rejection)}"
-        for rejection in record["rejected_snapshots"]
+        for rejection in list_other_rejections(record)
     ]
     messages += [
         f"The lease of the credentials issued by {secret['path']} was not revoked. Revoke it."

@@ -11,7 +11,7 @@ from typing import Any, TypedDict, cast
 from ...base.files import damaged_file_error, read_json
 from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types
-from ...snapshot.chosen import DroppedLeases, Replay, RestoreTest
+from ...snapshot.chosen import DroppedLeases, PassedOver, Replay, RestoreTest
 from ...snapshot.manifest import Manifest
 from ..engine.facts import Backups, PostcheckResult
 
@@ -27,6 +27,7 @@ COMMAND_STEP = "Move the clients"
 class _Changes(TypedDict, total=False):
     replay: Replay
     log_notes: list[str]
+    passed_over: list[PassedOver]
     dropped_leases: DroppedLeases
 
 
@@ -85,6 +86,9 @@ class RecoveryRecord(TypedDict, total=False):
     versions: dict[str, object]
     snapshot: RecordedSnapshot
     rejected_snapshots: list[dict[str, str]]
+    newer_command: str
+    kit_warnings: list[str]
+    moved_to: list[str]
     checks: list[dict[str, str]]
     risks: list[dict[str, str]]
     rpo_seconds: float | None

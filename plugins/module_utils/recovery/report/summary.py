@@ -11,12 +11,16 @@ from typing import Any
 from ...base import textfile
 from ...base.renamed import STEP_DETAILS
 from ...base.text import escape_line, escape_markdown, markdown_row
+from ...catalog import passed_over
 from ...snapshot.manifest import known_dependencies
 from ..engine.facts import Backups
 from .record import COMMAND_STEP, RECOVERED, RecoveryRecord, Step
 
 BEGIN_RESTORE = "Begin the restore"
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
+_NEWER_ADVICE = (
+    "This command restores it, and discards the writes since this recovery. Put this run's other options before its -e:"
+)
 
 
 def render_metrics(record: RecoveryRecord, finished_at: float) -> str:
@@ -136,6 +140,8 @@ def get_objective(record: RecoveryRecord, name: str) -> tuple[float | None, floa
 def verdict(record: RecoveryRecord, name: str) -> str:
     """Return text that says whether an objective (``rto`` or ``rpo``) was met. All report formats use this text."""
     measured, _limit, met = get_objective(record, name)
+    if met and name == "rpo" and lacks_newer_data(record):
+        return "within it, but not the newest data"
     if met is not None:
         return "met" if met else "missed" if measured is not None else "missed, not readable yet"
     snapshot = record["snapshot"]
@@ -180,10 +186,40 @@ def describe_backups(backups: Backups) -> str:
     return f"{answer}. {backups['detail']}" if backups["detail"] else answer
 
 
+def lacks_newer_data(record: RecoveryRecord) -> bool:
+    """Return whether a store is known to have wanted writes that the recovery has left behind."""
+    is_dated = any(one["until"] for one in passed_over.list_left_behind(record["snapshot"]))
+    return is_dated or bool(record.get("moved_to"))
+
+
+def describe_left_behind(record: RecoveryRecord) -> list[str]:
+    """Return the lines with which a result begins: the newer data, its command, and the age of the kit."""
+    states = passed_over.list_left_behind(record["snapshot"]) if record["status"] == RECOVERED else []
+    lines = []
+    if states:
+        newer = next((one for one in states if one["request"]), states[0])
+        certainty = "WAS" if newer["until"] else "MAY HAVE BEEN"
+        lines.append(f"NEWER DATA {certainty} LEFT BEHIND: {passed_over.name_state(newer)}.")
+        lines.append(f"Reason: {newer['detail'].rstrip('.')}.")
+        if command := record.get("newer_command"):
+            lines += [_NEWER_ADVICE, f"  {command}"]
+        lines += passed_over.describe([one for one in states if one["reason"] != newer["reason"]])
+    return [*lines, *record.get("kit_warnings", ())]
+
+
+def list_other_rejections(record: RecoveryRecord) -> list[dict[str, str]]:
+    """Return the rejected snapshots that `describe_left_behind` does not stand for."""
+    states = passed_over.list_left_behind(record["snapshot"]) if record["status"] == RECOVERED else []
+    paths = {f"{one['store']}/{one['name']}" for one in states if not one["is_log"]}
+    return [one for one in record["rejected_snapshots"] if one["path"] not in paths]
+
+
 def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     actions = record["required_actions"]
     caveat = ", ACTION REQUIRED" if actions else ", not fully checked" if record["postcheck"]["unchecked"] else ""
+    if lacks_newer_data(record):
+        caveat = f" WITHOUT THE NEWEST DATA{caveat}"
     status = record["status"] + (caveat if record["status"] == RECOVERED else "")
     rows = [("Status", status + (f": {record['problem']}" if record["problem"] else ""))]
     if "failover" in record and record["status"] == RECOVERED:
@@ -195,7 +231,7 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
         rows.append(("Snapshot", chosen if snapshot["path"] else "no snapshot was chosen"))
         if replay := snapshot.get("replay"):
             rows.append(("Recovered to", replay["recovered_to"]))
-        rows += [("Archived log", note) for note in snapshot.get("log_notes", ())]
+        rows += [("Archived log", note) for note in passed_over.omit_described(snapshot.get("log_notes", ()), snapshot)]
         rows += describe_dropped(snapshot)
         rows.append((name_rpo(record), _format_measurement(record, "rpo")))
     # During most of a planned change, the old site serves the clients.
@@ -226,7 +262,7 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
     rows += [("Safety snapshot of another run", path) for path in list_other_safety_snapshots(record)]
-    rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in record["rejected_snapshots"]]
+    rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in list_other_rejections(record)]
     return rows
 
 
@@ -241,8 +277,8 @@ def summary_lines(record: RecoveryRecord) -> list[str]:
 
 
 def result_lines(record: RecoveryRecord) -> list[str]:
-    """Return the canaries and the verdicts, for the terminal."""
-    lines = []
+    """Return what was left behind, the canaries and the verdicts, for the terminal."""
+    lines = describe_left_behind(record)
     for path in dict.fromkeys(secret["path"] for secret in record["secrets"]):
         reads = [secret for secret in record["secrets"] if secret["path"] == path]
         if nodes := ", ".join(secret["node"] for secret in reads if secret["readable"]):
@@ -255,7 +291,10 @@ def result_lines(record: RecoveryRecord) -> list[str]:
 def markdown(record: RecoveryRecord) -> str:
     """Return the record as a Markdown page for the incident records."""
     title = escape_markdown(f"{record['product']} {get_kind(record)} of {record['started_at']}")
-    lines = [f"# {title}", "", "| | |", "| --- | --- |"]
+    lines = [f"# {title}", ""]
+    for line in describe_left_behind(record):
+        lines += [escape_markdown(line), ""]
+    lines += ["| | |", "| --- | --- |"]
     rows = [*_build_verdict_rows(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
     lines += [markdown_row(*row) for row in rows]
     lines += ["", "## Steps", "", "| step | started | seconds | detail |", "| --- | --- | ---: | --- |"]

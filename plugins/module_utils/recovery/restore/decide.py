@@ -48,6 +48,8 @@ def _recover(journal: Journal, settings: Settings, observe: Observe) -> Iterator
     if settings.from_store and any(map(needs_age_key, settings.stores)):
         yield Step.ASK_AGE_KEY
     yield Step.CHOOSE
+    if journal.get(RestoreRun).asks_for_state:
+        yield Step.ASK_STATE
     yield from _preflight(journal, settings, observe)
     if journal.run.action == NOTHING or journal.run.check_mode:
         yield Step.DISCARD

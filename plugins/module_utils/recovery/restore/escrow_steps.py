@@ -16,13 +16,14 @@ from typing import Any, NamedTuple
 
 from ...base.errors import FileError, RecoveryError, SnapshotError
 from ...base.files import write_json
+from ...catalog.choice import Reason, add_replay, fall_back
 from ...catalog.clusters import is_same_line, read_keys
 from ...catalog.copies import Copy
 from ...catalog.escrows import get_marks
 from ...catalog.evidence import read_trials
 from ...catalog.fetch import FetchResult, fetch
 from ...catalog.proven import Trial
-from ...catalog.request import Kind
+from ...catalog.request import Kind, Request
 from ...catalog.restore_tests import describe_damage
 from ...snapshot import combination
 from ...snapshot.archive import SnapshotInfo
@@ -104,12 +105,10 @@ def combine(context: Context) -> None:
     wanted = find_snapshot(context)
     usable = _unseal(context, _list_candidates(context), wanted)
     found, used = _choose_with_log(context, wanted, usable)
+    found = _take_place(context, found, wanted)
     chosen = found.to_dict()
     if used:
         chosen = _apply_escrow(context, found, used.candidate)
-    if found is not wanted:
-        is_older = found.copy.entry.taken_at <= wanted.moment
-        chosen["rejected"] = [*wanted.rejected, _describe_skipped(wanted)] if is_older else wanted.rejected
     chosen["escrow"] = used.candidate.escrow.location if used else f"{chosen['store']}/{chosen['name']}"
     context.record(
         "Open the snapshot with an escrow snapshot",
@@ -140,9 +139,7 @@ def open_with_escrow(context: Context, wanted: FetchResult) -> FetchResult:
     if not candidates:
         raise RecoveryError("The stores have no escrow snapshot of this cluster, so only its seal key opens the data.")
     found, used = _choose_with_log(context, wanted, _unseal(context, candidates, wanted))
-    if found.moment < wanted.moment:
-        context.warn(f"Skipped {wanted.title}: {_OTHER_ROOT_KEY}. The values are older, and may be outdated.")
-        found.rejected = [*wanted.rejected, _describe_skipped(wanted)]
+    found = _take_place(context, found, wanted)
     if not used:
         return found
     _refuse_obstacle(found, used.candidate)
@@ -150,8 +147,20 @@ def open_with_escrow(context: Context, wanted: FetchResult) -> FetchResult:
     return replace(found, path=path, info=info)
 
 
-def _describe_skipped(wanted: FetchResult) -> dict[str, str]:
-    return {"name": wanted.title, "store": wanted.copy.store.label, "problem": _OTHER_ROOT_KEY}
+def _take_place(context: Context, found: FetchResult, wanted: FetchResult) -> FetchResult:
+    """Return the state that the key shares open, with the choice that it inherits from the wanted state."""
+    if found is wanted:
+        return found
+    opened = replace(found, request=wanted.request, rejected=wanted.rejected)
+    if found.moment > wanted.moment:
+        opened.timeline = add_replay(wanted.timeline, found.state, found.state.time)
+        return opened
+    context.warn(f"Skipped {wanted.title}: {_OTHER_ROOT_KEY}. This run uses the older {found.title}.")
+    own = [*(state for state in found.choice.passed_over if state.is_log), found.state]
+    opened.timeline = fall_back(wanted.timeline, Reason.NEW_ROOT_KEY, _OTHER_ROOT_KEY, own)
+    skipped = {"name": wanted.title, "store": wanted.copy.store.label, "problem": _OTHER_ROOT_KEY}
+    opened.rejected = [*wanted.rejected, skipped]
+    return opened
 
 
 def _unseal(context: Context, candidates: Sequence[Candidate], wanted: FetchResult) -> list[_Usable]:
@@ -187,11 +196,10 @@ def _assume(candidate: Candidate, trials: Sequence[Trial]) -> _Usable:
 
 def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) -> tuple[FetchResult, _Usable | None]:
     """Return the snapshot to restore, and the escrow snapshot that opens it. None means that it is one itself."""
-    settings, wanted_at = context.settings, wanted.copy.entry.taken_at
-    wants_newest = settings.request.kind in (Kind.LATEST, Kind.DIRECTORY)
+    wanted_at = wanted.copy.entry.taken_at
     # The escrow snapshot of a copy may lend its keys, but not its data.
     own = [one for one in usable if is_same_line(wanted.manifest or {}, one.candidate.escrow.manifest)]
-    if wants_newest and own and own[0].candidate.taken_at > wanted.moment:
+    if wanted.request.wants_newest and own and own[0].candidate.taken_at > wanted.moment:
         return _download(context, own[0].candidate.escrow.copy), None
     keys = _read_keys(wanted)
     for one in usable:
@@ -223,7 +231,7 @@ def _choose_with_log(
     base = found if used else _download_source(context, wanted, opener)
     if base is None:
         return found, used
-    replayed = replay_while_opened(context, base, opener.opens)
+    replayed = replay_while_opened(context, base, wanted.request, opener.opens)
     for note in replayed.log_notes:
         context.warn(note)
     return (replayed, opener) if replayed.moment > found.moment else (found, used)
@@ -256,7 +264,7 @@ def _find_older(context: Context, copies: list[Copy], usable: _Usable) -> FetchR
 
 def _download(context: Context, copy: Copy) -> FetchResult:
     now = datetime.now(timezone.utc)
-    return fetch([copy.store], copy.entry.name, make_downloads(context), 1, now, context.run.check_mode)
+    return fetch([copy.store], Request.named(copy.entry.name), make_downloads(context), 1, now, context.run.check_mode)
 
 
 def _read_keys(found: FetchResult) -> Keys:

@@ -12,7 +12,7 @@ from ...base.errors import RecoveryError, SnapshotError
 from ...base.files import write_json
 from ...base.paths import discard_tree, make_temporary_directory
 from ...catalog.fetch import fetch
-from ...catalog.request import Kind
+from ...catalog.request import Kind, Request
 from ...snapshot.chosen import ChosenSnapshot, describe_content
 from ...snapshot.manifest import Manifest, manifest_path, read_manifest
 from ...snapshot.passport import get_passport
@@ -83,7 +83,7 @@ def _fetch_chosen(context: Context, directory: Path) -> ChosenSnapshot:
         return chosen
     else:
         stores = open_stores(context)
-    found = fetch(stores, chosen["name"], directory, 1, datetime.now(timezone.utc))
+    found = fetch(stores, Request.named(chosen["name"]), directory, 1, datetime.now(timezone.utc))
     replayed = repeat_replay(context, found, directory)
     for note in replayed.log_notes:
         context.warn(note)

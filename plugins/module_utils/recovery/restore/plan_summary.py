@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 
+from ...catalog import passed_over
 from ...node.check_results import NOT_CHECKED
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
@@ -73,11 +74,12 @@ def _describe_snapshot(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]
 
 
 def describe_log(snapshot: ChosenSnapshot, now: datetime) -> Iterator[str]:
-    """Yield how far the archived Raft log is replayed, and why not further."""
+    """Yield how far the archived Raft log is replayed, and which newer states the recovery passes over."""
     if replay := snapshot.get("replay"):
         moment = replay["recovered_to"]
         yield f"Log: replayed until {moment}, {_format_age(moment, now)}. Data written since then will be lost."
-    yield from snapshot.get("log_notes", ())
+    yield from passed_over.describe(snapshot.get("passed_over", ()))
+    yield from passed_over.omit_described(snapshot.get("log_notes", ()), snapshot)
 
 
 def _describe_upload(snapshot: ChosenSnapshot) -> Iterator[str]:
@@ -95,8 +97,7 @@ def _describe_upload(snapshot: ChosenSnapshot) -> Iterator[str]:
 
 
 def _describe_skipped_snapshots(snapshot: ChosenSnapshot) -> Iterator[str]:
-    for rejection in snapshot.get("rejected") or []:
-        yield f"Skipped snapshot {rejection['name']}: {rejection['problem']}"
+    yield from passed_over.describe_flaws(snapshot)
     yield from snapshot.get("ignored") or []
 
 

@@ -13,10 +13,11 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
-from ...base.errors import CustodesError, RecoveryError
+from ...base.errors import CustodesError, RecoveryError, SnapshotError
 from ...base.redaction import hide_url
 from ...base.text import escape_line
 from ...base.times import format_utc
+from ...catalog import passed_over
 from ...catalog.copies import Copy
 from ...catalog.evidence import read_trials, summarize_found
 from ...catalog.fetch import FetchResult
@@ -38,6 +39,7 @@ from ..engine.operations import get_host, on_nodes, read_ca
 from ..engine.pod_locks import check_pods
 from ..engine.run import Operation
 from ..report.record import CHOICE_STEP
+from . import newer_state
 from .host_steps import refuse_without_restart
 from .identity import identify
 from .nodes import needs_restart, stopped_nodes
@@ -48,7 +50,7 @@ from .pod_steps import check_absent, find_absent
 from .progress import RestorePlan, RestoreRun
 from .requirements import find_missing_stanzas
 from .risks import Risk, assess, summarize
-from .snapshot_choice import describe_found, find_snapshot
+from .snapshot_choice import describe_found, find_snapshot, forget_unused_pick, is_decided
 
 _QUERY_SECONDS = 3.0
 
@@ -57,18 +59,24 @@ def choose(context: Context) -> None:
     """Download and verify the snapshot, and find the addresses at which its cluster may still run."""
     settings = context.settings
     _warn_about_prefixes(context)
-    found = find_snapshot(context)
-    for store in found.unreachable:
-        context.warn(f"Skipped a store, which may have a newer snapshot. {store['problem']}")
-    for warning in found.warnings:
+    progress = context.journal.get(RestoreRun)
+    if not progress.asks_for_state:
+        forget_unused_pick(context)
+    try:
+        found = find_snapshot(context)
+    except SnapshotError as error:
+        # The record of the failure lists them.
+        context.state["chosen"] = ChosenSnapshot(rejected=context.clean(list(error.rejected)))
+        raise
+    for warning in passed_over.omit_described(found.warnings, found.to_dict()):
         context.warn(warning)
     if found.tampering:
         context.warn(found.tampering)
     _report_evidence(context, found)
     chosen = context.clean(describe_found(context, found))
     manifest = chosen.get("manifest") or Manifest()
-    context.journal.get(RestoreRun).origin_urls = _list_origin_urls(context, manifest.get("node") or "")
-    context.journal.get(RestoreRun).lacks_login = _lacks_login(context)
+    progress.origin_urls = _list_origin_urls(context, manifest.get("node") or "")
+    progress.lacks_login = _lacks_login(context)
     context.record(
         CHOICE_STEP,
         {"chosen": chosen, "dynamic_canaries": settings.dynamic_canaries, "product": _read_product(context)},
@@ -77,6 +85,9 @@ def choose(context: Context) -> None:
         skipped_snapshots=[one["name"] for one in chosen["rejected"]],
     )
     context.use_manifest()
+    has_two_states = bool(passed_over.list_offered(chosen)) and not is_decided(context)
+    progress.asks_for_state |= has_two_states
+    newer_state.show(context, has_two_states=has_two_states)
 
 
 def _report_evidence(context: Context, found: FetchResult) -> None:

@@ -63,6 +63,7 @@ class RestoreRun(Stored):
         locks_store, shows_plan: a failover turns these parts of the preflight off.
         reports: answers to the operation ``inspect``, by host.
         controls: whether the playbook can stop and start every node on its own.
+        asks_for_state: the store has a newer state than the default one, and nobody has decided between them.
         lacks_login: no login is set, and the nodes refuse to generate a root token from key shares.
         is_half_initialized: the log of the first node shows that its initialization was interrupted.
         has_escrow: the nodes lack the snapshot's seal, and an escrow snapshot can take its place.
@@ -80,6 +81,7 @@ class RestoreRun(Stored):
     shows_plan: bool = True
     reports: dict[str, dict[str, Any]] = field(default_factory=dict)
     controls: bool = False
+    asks_for_state: bool = False
     lacks_login: bool = False
     is_half_initialized: bool = False
     has_escrow: bool = False

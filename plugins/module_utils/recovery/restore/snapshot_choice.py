@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
@@ -14,9 +15,13 @@ from ...base.errors import ConfigError, FileError, RecoveryError
 from ...base.files import explain
 from ...base.module_options import empty_options
 from ...base.paths import make_directory
-from ...catalog.choice import choose_in_stores, require_one_cluster
+from ...catalog import passed_over
+from ...catalog.choice import Reason, State
+from ...catalog.clusters import is_same_line
+from ...catalog.escrows import list_escrows, locate_escrow
 from ...catalog.fetch import FetchResult, fetch, find
-from ...catalog.request import LATEST, Kind
+from ...catalog.request import Kind, Request
+from ...catalog.retrieval import choose_in_stores, require_one_cluster
 from ...catalog.roll_forward import ACCEPT_VARIABLE, Goal, roll_forward
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
@@ -31,10 +36,33 @@ from .escrow_choice import Opens
 def find_snapshot(context: Context) -> FetchResult:
     """Return the snapshot that the settings select. A download is repeated only if its file has changed."""
     first = _get_first_choice(context)
-    found = _fetch(context, first) if context.settings.from_store else _find(context, first)
+    picked = _get_picked(context)
+    if context.settings.from_store or picked:
+        request = Request.named(first["name"]) if first else picked or context.settings.request
+        found = _fetch(context, request, first)
+    else:
+        found = _find(context, first)
     if first:
         found.rejected, found.log_notes = first["rejected"], first.get("log_notes", [])
+        found.timeline = [*passed_over.read(first), found.state]
+    elif context.settings.from_store and get_passport(found.to_dict())["seal_type"] not in ("", "shamir"):
+        _pass_over_escrows(context, found)
     return found
+
+
+def _pass_over_escrows(context: Context, found: FetchResult) -> None:
+    """An escrow snapshot can be made from a file that no store has."""
+    unreachable = [one["store"] for one in found.unreachable]
+    reachable = [options for options in context.settings.stores if open_store(options).label not in unreachable]
+    for options in reachable:
+        with suppress(FileError):
+            for escrow in list_escrows(open_store(locate_escrow(options)), datetime.now(timezone.utc))[:1]:
+                entry = escrow.copy.entry
+                if entry.taken_at > found.moment and is_same_line(found.manifest or {}, escrow.manifest):
+                    state = State(entry.name, escrow.copy.store.label, entry.taken_at.timestamp())
+                    found.pass_over(
+                        state.reject(Reason.OTHER_SEAL, "it is an escrow snapshot, for nodes without a seal")
+                    )
 
 
 def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
@@ -42,9 +70,30 @@ def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
     chosen = found.to_dict()
     # The restored cluster may store a newer snapshot, which has no leases to drop.
     may_lose_flood = context.settings.drop_leases and context.settings.request.kind is not Kind.FILE
-    if found.replay or found.log_notes or may_lose_flood:
+    has_two_states = passed_over.list_offered(chosen) or _get_picked(context)
+    if found.replay or found.log_notes or may_lose_flood or has_two_states:
         chosen["request"] = context.settings.snapshot
     return chosen
+
+
+def _get_picked(context: Context) -> Request | None:
+    """Return the request that the operator has chosen in place of the one in the settings."""
+    text = context.state.get("picked", {}).get(context.settings.snapshot)
+    return Request.parse(text) if text else None
+
+
+def is_decided(context: Context) -> bool:
+    """Return whether the operator has chosen a state, or the nodes already have one from this recovery."""
+    return bool(_get_picked(context) or _get_first_choice(context))
+
+
+def forget_unused_pick(context: Context) -> None:
+    """Let the operator choose again if no node has anything from the earlier run."""
+    if not context.state.get("picked"):
+        return
+    has_lost_restore = context.state.get("snapshot") and starts_over(context)
+    if has_lost_restore or not context.journal.may_have_changed_nodes():
+        context.state["picked"] = {}
 
 
 def _get_first_choice(context: Context) -> ChosenSnapshot:
@@ -76,18 +125,18 @@ def make_downloads(context: Context) -> Path:
     return downloads
 
 
-def _fetch(context: Context, first: ChosenSnapshot) -> FetchResult:
+def _fetch(context: Context, request: Request, first: ChosenSnapshot) -> FetchResult:
     settings, check_mode = context.settings, context.run.check_mode
-    if empty := empty_options(STORES_SPEC, {"stores": settings.stores}):
+    if settings.from_store and (empty := empty_options(STORES_SPEC, {"stores": settings.stores})):
         raise ConfigError(f"{empty} The first store is vault_recovery_store.")
     downloads = make_downloads(context)
-    stores, now = [open_store(store) for store in settings.stores], datetime.now(timezone.utc)
-    name, candidates = first.get("name", settings.snapshot), settings.snapshot_candidates
+    stores, now = open_stores(context), datetime.now(timezone.utc)
+    candidates = settings.snapshot_candidates
 
     def fetch_from(sources: Sequence[Store]) -> FetchResult:
-        return fetch(sources, name, downloads, candidates, now, check_mode, settings.seal or None)
+        return fetch(sources, request, downloads, candidates, now, check_mode, settings.seal or None)
 
-    return roll_forward(choose_in_stores(stores, candidates, fetch_from), stores, _make_goal(context, name, first))
+    return roll_forward(choose_in_stores(stores, candidates, fetch_from), stores, _make_goal(context, first))
 
 
 def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
@@ -98,7 +147,7 @@ def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
     _refuse_unchecked_replay(context, found)
     if settings.request.kind is Kind.FILE:
         return found
-    return roll_forward(found, [_open_directory(context)], _make_goal(context, first.get("name", LATEST), first))
+    return roll_forward(found, [_open_directory(context)], _make_goal(context, first))
 
 
 def _open_directory(context: Context) -> Store:
@@ -108,18 +157,16 @@ def _open_directory(context: Context) -> Store:
     return open_store({"type": "filesystem", "path": str(Path(settings.snapshot).absolute()), "log_key": log_key})
 
 
-def replay_while_opened(context: Context, found: FetchResult, opens: Opens) -> FetchResult:
+def replay_while_opened(context: Context, found: FetchResult, request: Request, opens: Opens) -> FetchResult:
     """Return this very snapshot with its log, up to the requested time or to a root key that the operator lacks."""
-    settings = context.settings
-    name = LATEST if settings.request.kind is Kind.DIRECTORY else settings.snapshot
-    alone = replace(found, alternatives=[], rejected=[])
-    return roll_forward(alone, open_stores(context), replace(_make_goal(context, name, {}), opens=opens))
+    alone = replace(found, request=request, timeline=[found.state], alternatives=[], rejected=[], rejected_copies=[])
+    return roll_forward(alone, open_stores(context), replace(_make_goal(context, {}), opens=opens))
 
 
 def repeat_replay(context: Context, found: FetchResult, directory: Path) -> FetchResult:
     """Return the chosen snapshot with as much log as was chosen. Even check mode writes it to the directory."""
     chosen = context.state["chosen"]
-    goal = replace(_make_goal(context, chosen["name"], chosen), directory=directory, check=False)
+    goal = replace(_make_goal(context, chosen), directory=directory, check=False)
     return roll_forward(found, open_stores(context), goal)
 
 
@@ -130,9 +177,8 @@ def open_stores(context: Context) -> list[Store]:
     return [open_store(store) for store in context.settings.stores]
 
 
-def _make_goal(context: Context, name: str, first: ChosenSnapshot) -> Goal:
+def _make_goal(context: Context, first: ChosenSnapshot) -> Goal:
     return Goal(
-        name,
         directory=context.directory / "downloads",
         check=context.run.check_mode,
         accepts_unauthenticated=context.settings.accept_unauthenticated_log,

@@ -5,9 +5,21 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from ..common import backup_steps, canary_steps, end_steps, prompts
 from ..engine.step import BaseStep, OnHosts, Prompt, Work
-from . import data_steps, escrow_steps, host_steps, lease_steps, pod_steps, preflight_steps, succession, verify_steps
+from . import (
+    data_steps,
+    escrow_steps,
+    host_steps,
+    lease_steps,
+    newer_state,
+    pod_steps,
+    preflight_steps,
+    succession,
+    verify_steps,
+)
 
 TITLES = {
     1: "Choose the snapshot",
@@ -26,6 +38,7 @@ class Step(BaseStep):
 
     ASK_AGE_KEY = Work(1, need=prompts.AGE_KEY)
     CHOOSE = Work(1, preflight_steps.choose)
+    ASK_STATE = Work(1, partial(newer_state.apply_answer, preflight_steps.choose), newer_state.QUESTION)
 
     INSPECT = Work(
         2,

@@ -1,0 +1,11 @@
+---
+minor_changes:
+  - recover_vault - after a mass deletion, the playbook shows the older and the newer state before any change, and asks on a
+    terminal. Without a terminal, it restores the older state, and its result begins with the command for the newer one.
+  - vault_snapshot_fetch, vault_raft_snapshot_find - return ``passed_over``, the newer states that were not chosen, with the
+    reason. The recovery record has the same list.
+bugfixes:
+  - A request for a time within the second of a snapshot no longer skips that snapshot, or gets writes from after that time.
+  - assess_vault - the writes after a mass deletion in the archived log count as at risk, because a recovery stops before it.
+  - assess_vault - a snapshot of another tool that is too large to verify has the age from its header.
+  - The agent for pods reports an archived log that it cannot replay.
