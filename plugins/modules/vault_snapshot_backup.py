@@ -75,7 +75,7 @@ options:
   max_key_loss_percent:
     description:
       - Maximum percentage of keys that may be missing compared with the last valid snapshot. The module flags a
-        snapshot that exceeds this limit.
+        snapshot that exceeds this limit. Tokens, leases and other keys that expire by design do not count.
     type: float
     default: 50.0
   read_back_every:

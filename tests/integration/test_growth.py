@@ -88,4 +88,4 @@ def test_a_flood_is_reported_and_the_runbook_ends_it(lab, origin, tmp_path, monk
             subprocess.run([cluster.server.path, *arguments], env={**env, "HOME": str(tmp_path)}, check=True)
     assert client.read("sys/quotas/rate-limit/flood")["data"]["path"] == "auth/approle/"
     wait_for("the revocation", lambda: not client.list("sys/leases/lookup/auth/approle/login"))
-    assert LOGINS not in back_up(accept_flagged=True)
+    assert LOGINS not in back_up()

@@ -35,7 +35,6 @@ from ..catalog.copies import MAX_CLOCK_SKEW, MAX_COMPARED
 from ..catalog.kit_record import check_kit, read_kit_record
 from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
 from ..snapshot.archive import SnapshotInfo
-from ..snapshot.counts import describe_key_loss
 from ..snapshot.manifest import Manifest, Origin, build_manifest
 from ..vault import auth
 from ..vault.client import BALANCER_TRIES, VaultClient
@@ -48,6 +47,7 @@ from .capacity import read_free_bytes
 from .dependencies import read_dependencies
 from .download import Source
 from .escrow_check import check_escrow
+from .key_loss import KeyComparison
 from .restore_note import RestoreNote, read_note
 from .schedule import describe_load, read_rpo
 from .settings import Settings
@@ -66,26 +66,24 @@ class Site(Protocol):
 
 
 def get_flag_reason(
-    info: SnapshotInfo, origin: Origin, last_manifest: Manifest | None, max_key_loss_percent: float
+    info: SnapshotInfo, origin: Origin, last_manifest: Manifest | None, keys: KeyComparison
 ) -> str | None:
     """Compare a snapshot with the last valid one. Return the reason to flag the new snapshot, or None.
 
     Args:
         last_manifest: manifest of the last valid snapshot.
-        max_key_loss_percent: maximum percentage of keys that may be lost between two snapshots.
     """
     if last_manifest is None:
         return None
     reasons = []
-    index, keys = last_manifest.get("index"), sum((last_manifest.get("key_counts") or {}).values())
-    current_keys = sum(info.key_counts.values())
+    index = last_manifest.get("index")
     # A failover leaves the last entries of the old site behind.
     has_switched = (origin.site_generation or 0) > (last_manifest.get("site_generation") or 0)
     if has_switched and last_manifest.get("cluster_id") == origin.cluster_id:
         index = None
     if isinstance(index, int) and info.index < index:
         reasons.append(f"its Raft index is lower than before ({info.index}, was {index})")
-    if loss := describe_key_loss(current_keys, keys, max_key_loss_percent):
+    if loss := keys.describe_loss(info, last_manifest):
         reasons.append(f"it has {loss}")
     if not reasons:
         return None
@@ -224,6 +222,7 @@ class _Run:
         self.pki_text: str | None = None
         """The PKI metrics. None keeps those of the previous run."""
         self.uploads = [Upload(destination) for destination in settings.destinations]
+        self.keys = KeyComparison(self.uploads, settings.max_key_loss_percent)
 
     def load_state(self) -> None:
         try:
@@ -522,8 +521,8 @@ class _Run:
     def _compare(self, info: SnapshotInfo, origin: Origin, earlier: Manifest | None) -> str | None:
         """Return the reason to flag a snapshot, compared with an earlier one, or with the restore since then."""
         if earlier and self.restore and self.restore.supersedes(earlier):
-            earlier = self.restore.make_baseline(info.key_counts)
-        return get_flag_reason(info, origin, earlier, self.settings.max_key_loss_percent)
+            earlier = self.restore.make_baseline()
+        return get_flag_reason(info, origin, earlier, self.keys)
 
     def _find_last_valid_manifest(self) -> Manifest | None:
         """Return the newest valid manifest found in any destination or in the local state file."""

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 
 from ..base.errors import FileError
@@ -24,9 +23,14 @@ from ..snapshot.manifest import Manifest
 
 NOTE_FILE = "/etc/custodes/restored.json"
 FORMAT = 1
-_FIELDS = {"cluster_id": str, "snapshot": str, "key_counts": {str: int}, "names": [str], "restored_at": int}
-_EXPIRING = ("sys/expire", "sys/token")
-"""A restored cluster immediately deletes the leases and the tokens that have expired since its snapshot."""
+_FIELDS = {
+    "cluster_id": str,
+    "snapshot": str,
+    "key_counts": {str: int},
+    "names": [str],
+    "restored_at": int,
+    "lasting_keys": int,
+}
 
 
 @dataclass(frozen=True)
@@ -37,6 +41,7 @@ class RestoreNote:
         snapshot, key_counts: the name and the content of the restored snapshot.
         names: the name and the former names of the cluster that it was taken from.
         restored_at: Unix time on this host.
+        lasting_keys: from the passport of the restored snapshot, or 0 if it is unknown.
     """
 
     cluster_id: str
@@ -44,17 +49,20 @@ class RestoreNote:
     key_counts: dict[str, int]
     names: list[str]
     restored_at: int
+    lasting_keys: int = 0
 
     def supersedes(self, manifest: Manifest) -> bool:
         """Return whether a snapshot has data that the restore has replaced."""
         return parse_time(manifest.get("taken_at")) < self.restored_at
 
-    def make_baseline(self, current_counts: Mapping[str, int]) -> Manifest:
+    def make_baseline(self) -> Manifest:
         """Return the manifest with which a new snapshot is compared, in place of one that is superseded."""
-        counts = dict(self.key_counts)
-        for prefix in _EXPIRING:
-            counts[prefix] = min(counts.get(prefix, 0), current_counts.get(prefix, 0))
-        return Manifest(name=f"the restored {self.snapshot}", cluster_id=self.cluster_id, key_counts=counts)
+        return Manifest(
+            name=f"the restored {self.snapshot}",
+            cluster_id=self.cluster_id,
+            key_counts=self.key_counts,
+            passport={"lasting_keys": self.lasting_keys},
+        )
 
 
 def read_note(cluster_id: object) -> RestoreNote | None:

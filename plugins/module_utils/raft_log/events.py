@@ -11,12 +11,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from ..base.text import escape_line
+from ..snapshot.expiring import looks_expiring
 from .entries import DELETE, PUT, Commands, Entry, Operation, UnknownOperationError
 
 PAUSE = 5.0
 """Changes that are more seconds apart do not belong together."""
 _MANY = 100
-"""This many deletions in one area within `PAUSE` are an event."""
+"""This many deletions of lasting keys in one area within `PAUSE` are an event."""
 _NAMESPACE = rb"(?:namespaces/[^/]+/)*"
 _AREA = re.compile(_NAMESPACE + rb"(?:(?:logical|auth|sys)/)?(?:[^/]*/)?")
 _TABLE = re.compile(_NAMESPACE + rb"core/(?:local-)?(mounts|auth|namespaces)(?:/|$)")
@@ -74,7 +75,7 @@ def find_events(entries: Iterable[Entry]) -> list[Event]:
         if change := _describe(write):
             kind, description = change
             changes.setdefault((int(time), description), Event(kind, index, time, description))
-        if write.kind != DELETE:
+        if write.kind != DELETE or looks_expiring(write.key):
             continue
         area = get_area(write.key)
         run = runs.get(area)

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from ..snapshot.counts import describe_key_loss
+from ..snapshot.expiring import LastingKeys
 from .events import PAUSE, get_area, get_table
 from .machine import Position
 
@@ -45,11 +46,12 @@ class _Run:
 
 
 class DeletionWatch:
-    """Compare the number of keys with its peak, because a snapshot could have been taken at any moment."""
+    """Compare the number of lasting keys with its peak, because a snapshot could have been taken at any moment."""
 
-    def __init__(self, position: Position, count: int, max_key_loss_percent: float) -> None:
+    def __init__(self, position: Position, keys: LastingKeys, max_key_loss_percent: float) -> None:
         self._previous = self._before_table_change = position
-        self._count = self._peak = count
+        self._keys = keys
+        self._peak = keys.count
         self._percent = max_key_loss_percent
         self._unmounting_until = float("-inf")
         self._created: Counter[bytes] = Counter()
@@ -60,21 +62,23 @@ class DeletionWatch:
     def add(self, position: Position, changes: Iterable[tuple[bytes, int]]) -> str | None:
         """Take a step of `Machine.run`. Describe the loss of keys if it would flag a snapshot."""
         for key, added in changes:
-            self._count += added
             if get_table(key):
                 # An unmount first marks the mount as unusable, then revokes its leases, and then deletes its keys.
                 self._before_table_change = self._previous
                 self._unmounting_until = position.time + PAUSE
                 self._created.clear()
-            if added > 0:
+            lasting = self._keys.add(key, added) if added else 0
+            if lasting > 0:
                 self._add_creation(get_area(key))
-            elif added < 0:
+            elif lasting < 0:
                 self._add_deletion(get_area(key), position.time)
+            elif added < 0 and position.time <= self._unmounting_until:
+                self._unmounting_until = position.time + PAUSE
         self._previous = position
-        if self._count >= self._peak:
-            self._peak = self._count
+        if self._keys.count >= self._peak:
+            self._peak = self._keys.count
             self._beginnings.clear()
-        return describe_key_loss(self._count, self._peak, self._percent)
+        return describe_key_loss(self._keys.count, self._peak, self._percent)
 
     def find_beginning(self) -> Position:
         """Return the last position before the loss that `add` has described."""
@@ -88,8 +92,6 @@ class DeletionWatch:
 
     def _add_deletion(self, area: bytes, now: float) -> None:
         is_unmounting = now <= self._unmounting_until
-        if is_unmounting and area.endswith(b"sys/expire/"):
-            self._unmounting_until = now + PAUSE
         run = self._runs.get(area)
         if run is None or run.is_over(now):
             before_unmount = self._before_table_change if is_unmounting else self._previous

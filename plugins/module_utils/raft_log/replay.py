@@ -59,7 +59,7 @@ def replay(
     with unpack_snapshot(source, sha256, dest.parent) as snapshot, open_state(dest.parent) as state:
         machine = Machine(state, snapshot)
         percent = 100 if max_key_loss_percent is None else max_key_loss_percent
-        end, stop, reason = _run(machine, entries, DeletionWatch(machine.position, state.count, percent))
+        end, stop, reason = _run(machine, entries, DeletionWatch(machine.position, state.lasting_keys, percent))
         changes = state.iter_changes(end.index)
         meta = {"Index": end.index, "Term": end.term}
         info = rewrite(nullcontext(snapshot), changes, dest, growth=end.growth, meta=meta, written_at=int(end.time))

@@ -11,13 +11,16 @@ import sqlite3
 import tempfile
 from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager
+from itertools import islice
 from pathlib import Path
 from typing import IO, NamedTuple
 
+from ..snapshot.expiring import LastingKeys
 from ..snapshot.rewrite import OpenSnapshot, UnpackedSnapshot, encode_entry
 from .entries import CHUNK_PREFIX, PUT, Operation, RaftLogError
 
 DIGEST_SIZE = 16
+_BATCH = 256
 _SCHEMA = """
     PRAGMA journal_mode = OFF;
     PRAGMA synchronous = OFF;
@@ -50,7 +53,7 @@ class State:
     """The keys of a snapshot and the writes after it, without the parts of unfinished commands.
 
     Attributes:
-        count: the number of keys.
+        lasting_keys: the count for an unpacked snapshot. `write` does not update it.
         growth: the bytes that state.bin has gained.
         fingerprint: the XOR of the checksums of all keys. It is not valid for an unpacked snapshot.
         stored_parts: the snapshot's values below `CHUNK_PREFIX`.
@@ -59,7 +62,8 @@ class State:
     def __init__(self, database: sqlite3.Connection, values: IO[bytes]) -> None:
         self._database, self._values = database, values
         self._end = 0
-        self.count = self.growth = self.fingerprint = 0
+        self.growth = self.fingerprint = 0
+        self.lasting_keys = LastingKeys()
         self.stored_parts: dict[bytes, bytes] = {}
         self._unpacked: UnpackedSnapshot | None = None
 
@@ -79,12 +83,14 @@ class State:
         self.growth -= size
 
     def _locate(self, snapshot: UnpackedSnapshot) -> Iterator[tuple[bytearray, int, int]]:
-        for key, size, place in snapshot.iter_places():
-            if key.startswith(CHUNK_PREFIX):
-                self._set_aside(key, snapshot.read_value(size, place), size)
-                continue
-            self.count += 1
-            yield bytearray(key), size, place
+        places = snapshot.iter_places()
+        while batch := list(islice(places, _BATCH)):
+            self.lasting_keys.add_all([key for key, _size, _place in batch])
+            for key, size, place in batch:
+                if key.startswith(CHUNK_PREFIX):
+                    self._set_aside(key, snapshot.read_value(size, place), size)
+                    continue
+                yield bytearray(key), size, place
 
     def _count(self, entries: Iterable[tuple[bytes, bytes, int]]) -> Iterator[tuple[bytearray, int, bytearray]]:
         for key, value, size in entries:
@@ -92,7 +98,6 @@ class State:
                 self._set_aside(key, value, size)
                 continue
             digest = make_digest(key, value)
-            self.count += 1
             self.fingerprint ^= int.from_bytes(digest, "big")
             # sqlite3 searches for an adapter for each `bytes`, which doubles the time.
             yield bytearray(key), size, bytearray(digest)
@@ -122,7 +127,6 @@ class State:
         if self._unpacked:
             self._end += self._values.write(data)
         added = bool(data) - bool(old.size)
-        self.count += added
         self.growth += len(data) - old.size
         self.fingerprint ^= int.from_bytes(old.digest, "big") ^ int.from_bytes(digest, "big")
         return added

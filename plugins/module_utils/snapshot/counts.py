@@ -14,6 +14,7 @@ from __future__ import annotations
 from ..base.errors import SnapshotCorruptError
 from ..base.untrusted import DataError
 from ..formats.protobuf import read_varint
+from .expiring import LastingKeys
 from .passport import KEY_ENTRIES, MAX_KEY_ENTRY_BYTES, PREFIXES, PassportCollector
 
 # physical/raft/snapshot.go reads with NewDelimitedReader(file, math.MaxInt32); bolt's MaxKeySize bounds the key.
@@ -28,10 +29,10 @@ _VALUE_TAG = 0x12
 
 
 def describe_key_loss(count: int, earlier_count: int, max_percent: float) -> str | None:
-    """Describe a loss of keys that is large enough to flag a snapshot, or return None."""
+    """Describe a loss of lasting keys that is large enough to flag a snapshot, or return None."""
     if count >= earlier_count * (1 - max_percent / 100):
         return None
-    return f"{count} keys, down from {earlier_count} (a loss of more than {max_percent:g}%)"
+    return f"{count} lasting keys, down from {earlier_count} (a loss of more than {max_percent:g}%)"
 
 
 class EntryCounter:
@@ -52,6 +53,7 @@ class EntryCounter:
         self._carry = b""
         self._counts: dict[bytes, int] = {}
         self._other = 0
+        self._lasting = LastingKeys()
         self.passport = PassportCollector()
 
     @property
@@ -73,6 +75,7 @@ class EntryCounter:
             data = self._carry + data
             self._carry = b""
         counts = self._counts
+        keys = []
         length = len(data)
         remaining_bytes = self._size - self._base
         start = pos = self._skip
@@ -128,6 +131,7 @@ class EntryCounter:
                     counts[head] += 1
                 else:
                     self._new_prefix(head)
+                keys.append(key)
                 pos = stop
         except IndexError:
             self._carry = data[start:]
@@ -136,6 +140,7 @@ class EntryCounter:
         else:
             self._skip = pos - length
             self._base += length
+        self._lasting.add_all(keys)
 
     def finish(self) -> dict[str, int]:
         """Return the number of keys by prefix, sorted by prefix.
@@ -147,6 +152,7 @@ class EntryCounter:
             raise self._malformed(0, "is cut off by the end of state.bin")
         if not self.entries:
             raise SnapshotCorruptError("state.bin has no entries: a restore would leave Vault empty")
+        self.passport.lasting_keys = self._lasting.count
         counts = {prefix.decode(): number for prefix, number in self._counts.items()}
         if self._other:
             counts[OTHER] = counts.get(OTHER, 0) + self._other

@@ -38,6 +38,7 @@ SCHEMA = {
     "quotas": [str],
     "leases": {str: int},
     "sealed_namespaces": int,
+    "lasting_keys": int,
 }
 
 SEAL, RECOVERY, STORED_KEYS = b"core/seal-config", b"core/recovery-config", b"core/hsm/barrier-unseal-keys"
@@ -84,6 +85,7 @@ class Passport(TypedDict):
     quotas: list[str]
     leases: dict[str, int]
     sealed_namespaces: int
+    lasting_keys: int
 
 
 class PassportCollector:
@@ -91,6 +93,7 @@ class PassportCollector:
 
     def __init__(self) -> None:
         self.entries: dict[bytes, bytes] = {}
+        self.lasting_keys = 0
         self._lists: dict[str, list[str]] = {name: [] for name in _LISTS.values()}
         self._leases: dict[bytes, int] = {}
         self._sealed_namespaces = 0
@@ -153,6 +156,7 @@ class PassportCollector:
         """Return the passport, with the fields of SCHEMA. Values that cannot be read are empty or zero."""
         entries = self.entries
         passport: dict[str, Any] = {**self._lists, "sealed_namespaces": self._sealed_namespaces}
+        passport["lasting_keys"] = self.lasting_keys
         passport["leases"] = {path.decode(errors="replace"): count for path, count in self._leases.items()}
         with suppress(LookupError, TypeError, ValueError):
             passport["seal_type"] = load_json(read_field(entries[SEAL], 2))["type"]

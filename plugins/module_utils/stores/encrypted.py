@@ -32,8 +32,8 @@ PUBLIC_FIELDS = (
     *("escrow_of", "former_names", "copies", "since", "restored_at", "follows", "is_public"),
 )
 """The fields that the backup's retention and its comparison of snapshots need."""
-_PUBLIC_MARKS = ("key_generation", "root_key_mark", "recovery_key_mark")
-"""Hashes of encrypted keys in the passport. They show only that a key has changed."""
+_PUBLIC_PASSPORT = ("key_generation", "root_key_mark", "recovery_key_mark", "lasting_keys")
+"""Hashes of encrypted keys, which show only that a key has changed, and a count for the comparison."""
 
 _CHUNK = 2**20
 _NOT_A_SNAPSHOT = re.compile(r"recovery-lock-.*|(last-proof|restore-evidence|kit-record)\.snap|.*\.restore-test\.snap")
@@ -189,7 +189,7 @@ class EncryptedStore:
         if name in self._written:
             sealed = base64.b64encode(self.encrypt(json.dumps(manifest).encode())).decode()
             public = {key: manifest[key] for key in PUBLIC_FIELDS if key in manifest}
-            passport = {mark: (manifest.get("passport") or {}).get(mark) for mark in _PUBLIC_MARKS}
+            passport = {key: (manifest.get("passport") or {}).get(key) for key in _PUBLIC_PASSPORT}
             sha256, size = self._written[name]
             manifest = {**public, "passport": passport, "stored_size": size, "stored_sha256": sha256, FIELD: sealed}
         self._store.write_manifest(name, manifest)

@@ -69,6 +69,7 @@ argument_specs:
       vault_snapshot_max_key_loss_percent:
         description: >-
           Largest drop in the number of keys since the last valid snapshot. Above it, the agent flags the snapshot, and deletes nothing.
+          Tokens, leases and other keys that expire by design do not count.
         type: int
         default: 50
       vault_snapshot_read_back_every:

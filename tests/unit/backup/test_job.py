@@ -32,6 +32,7 @@ API = "sys/storage/raft/snapshot"
 VALID_ARCHIVE = archives.archive()
 STATE = b"".join(archives.encode_entry(*entry) for entry in archives.SMALL)
 KEY_COUNT = len(list(archives.SMALL))
+LASTING_KEYS = sum(not key.startswith("sys/") for key, _value in archives.SMALL)
 NAME = "prod-20261124T020000Z.snap"
 DAY = timedelta(days=1)
 RETENTION = {"max_age_days": 30, "min_count": 2}
@@ -366,10 +367,10 @@ class TestFlagged:
 
     def test_accepts_key_loss_up_to_the_configured_limit(self, world: World) -> None:
         add_nightly_snapshots(world, "a", count=1)
-        world.store("a").add(NOW - timedelta(hours=1), key_counts={"core": 2 * KEY_COUNT})
+        world.store("a").add(NOW - timedelta(hours=1), key_counts={"core": 2 * LASTING_KEYS})
         assert world.run(max_key_loss_percent=50).result == "success"
         world.now = NOW + DAY
-        world.store("a").add(NOW + timedelta(hours=1), key_counts={"core": 2 * KEY_COUNT + 1})
+        world.store("a").add(NOW + timedelta(hours=1), key_counts={"core": 2 * LASTING_KEYS + 1})
         assert world.run(max_key_loss_percent=50).result == "flagged"
 
     def test_compares_with_the_last_valid_snapshot_not_with_a_flagged_one(self, world: World) -> None:

@@ -72,4 +72,4 @@ def test_the_records_in_the_store_open_whole(store):
 def test_the_note_of_the_restore_opens_whole(monkeypatch):
     monkeypatch.setattr(restore_note, "NOTE_FILE", str(RELEASED / COMMIT / "restored.json"))
     old = load("restored.json")
-    assert {"format": 1, **vars(restore_note.read_note(old["cluster_id"]))} == old
+    assert {"format": 1, **vars(restore_note.read_note(old["cluster_id"]))} == {**old, "lasting_keys": 0}
