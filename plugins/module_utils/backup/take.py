@@ -10,6 +10,7 @@ the manifest only after the stored copy is verified. Only a successful run delet
 
 from __future__ import annotations
 
+import math
 import queue
 import threading
 import time
@@ -21,6 +22,7 @@ from functools import partial
 from typing import Any
 
 from ..base.errors import FileError, ManifestError, RefusedError, SnapshotError, StoreError
+from ..base.times import format_exact_time
 from ..catalog.clusters import Seen, read_sample
 from ..catalog.copies import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
 from ..catalog.generations import describe_previous, estimate_generations
@@ -438,6 +440,7 @@ def store_snapshot(
     limit = taken_at + timedelta(seconds=5)
     try:
         with source.download(first_byte_timeout) as download:
+            answered_at = math.ceil(time.time() * 1000) / 1000
             while taken_at < limit and file_name(source.origin, taken_at) in used_names:
                 taken_at += timedelta(seconds=1)
             name = file_name(source.origin, taken_at)
@@ -445,6 +448,7 @@ def store_snapshot(
                 upload.start(name, read_back)
             info = download.verify(partial(_distribute, running))
         manifest = describe(name, info, taken_at)
+        manifest["answered_at"] = format_exact_time(answered_at)
         for upload in running:
             upload.commit(manifest)
         for upload in running:

@@ -84,6 +84,7 @@ class Manifest(TypedDict, total=False):
     copies: object
     since: object
     restored_at: object
+    answered_at: object
     follows: object
     recipients: object
     replayed_to: object

@@ -94,6 +94,11 @@ class TestSuccess:
         assert "theSecretId" not in text
         assert "hvs.login" not in text
 
+    def test_rounds_the_time_of_the_answer_up(self, world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr("time.time", lambda: NOW.timestamp() + 0.1231)
+        world.run()
+        assert world.store("a").manifests[NAME]["answered_at"] == "2026-11-24T02:00:00.124Z"
+
     def test_writes_the_metrics(self, world: World) -> None:
         world.run()
         assert world.metrics.stat().st_mode & 0o777 == 0o644
