@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from ..catalog.kit_record import KitRecord, compare, find_newest
 from ..vault.products import parse_version
-from .estate import UNKNOWN, Estate, Finding
-from .facts import Unknown
+from .estate import SURVIVES, UNKNOWN, Estate, Finding, Verdict
+from .facts import Backups, Snapshot, Unknown
 
 YES, NEEDS_BINARY, NO = "yes", "needs_vault_binary", "no"
 
@@ -54,6 +54,16 @@ def check_kit(estate: Estate) -> Iterator[Finding]:
         has_new_nodes = compare(record, None, nodes)
         fix = estate.fixes.protect_new_nodes() if has_new_nodes else estate.fixes.protect()
         yield Finding("kit_outdated", difference, fix)
+
+
+def require_store_in_use(store: Backups, snapshot: Snapshot, verdict: Verdict) -> Verdict:
+    """Return the verdict as unknown if the backups have left this store since the snapshot."""
+    note = store.kit
+    has_moved = isinstance(note, KitRecord) and note.moved_to and note.written_at >= snapshot.taken_at
+    if verdict.verdict != SURVIVES or not has_moved:
+        return verdict
+    why = f"{verdict.why} A note there says that the backups have moved. Use the newest kit, or set vault_store."
+    return Verdict(UNKNOWN, UNKNOWN, why, needs=verdict.needs)
 
 
 def _list_nodes(estate: Estate) -> Sequence[str]:

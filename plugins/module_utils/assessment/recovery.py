@@ -15,6 +15,7 @@ from ..vault.health import NodeHealth
 from .agents import require_backups
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
 from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
+from .kit import require_store_in_use
 from .log_archive import measure_risk
 from .places import PORTABLE_SEALS
 from .proof import add_restores, find_escrow_proof
@@ -35,6 +36,7 @@ def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> V
     verdict = _judge_snapshot(estate, store, snapshot, any_age)
     # A snapshot without a manifest is from another tool, which needs no agent.
     if snapshot.manifest and not any_age:
+        verdict = require_store_in_use(store, snapshot, verdict)
         verdict = require_backups(estate, verdict)
     if not snapshot.newer:
         return verdict

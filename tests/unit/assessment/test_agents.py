@@ -203,3 +203,9 @@ def test_a_new_node_outdates_the_kit_before_any_snapshot_has_it(voters, is_outda
     stores = store(kit=KIT, snapshot=replace(STORE.snapshot, passport=passport))
     findings = conclude(Estate(replace(CLUSTER, keys=DENIED, voters=raft(voters)), stores, NOW))["findings"]
     assert ("kit_outdated" in [one["id"] for one in findings]) is is_outdated
+
+
+@pytest.mark.parametrize(("age_of_note", "verdict"), [(60, "unknown"), (3600, "survives")])
+def test_a_store_that_the_backups_have_left_counts_only_with_a_later_snapshot(age_of_note, verdict):
+    note = KIT._replace(moved_to=["s3://other"], written_at=NOW - age_of_note)
+    assert judge(hosts(), store(kit=note))[0] == verdict
