@@ -60,11 +60,6 @@
         path: "{{ vault_escrow_snapshot | custodes.security_dr.controller_path }}"
       register: __vault_escrow_snapshot
 
-    - name: Show the newer snapshots that were rejected
-      ansible.builtin.debug:
-        var: __vault_escrow_snapshot.rejected
-      when: __vault_escrow_snapshot.rejected | length > 0
-
     - name: Fail if the host of the sandbox lacks a package
       ansible.builtin.fail:
         msg: "No isolated node was started: {{ hostvars[__vault_sandbox.host].__vault_sandbox_equipment.problem }}"

@@ -81,6 +81,11 @@ def describe(states: Sequence[PassedOver]) -> list[str]:
     return [escape_line(line) for line in lines]
 
 
+def describe_logs(snapshot: Mapping[str, Any]) -> list[str]:
+    """Return the lines about the archived logs that are left behind. The list of rejected copies lacks them."""
+    return describe([one for one in list_left_behind(snapshot) if one["is_log"]])
+
+
 def describe_flaws(snapshot: Mapping[str, Any]) -> list[str]:
     """Return a line for each rejected copy that costs no write, because another copy or the log replaces it."""
     passed = {one["name"] for one in snapshot.get("passed_over", ()) if not one["is_log"]}

@@ -24,6 +24,7 @@ def record_proof(part: RunningPart, _step: Step, outcome: Json) -> None:
     evidence = [snapshot, *lines.values(), *outcome["proof"]["notes"]]
     part.record({"measurements": {RESTORED_ON: ISOLATED_NODE}, "evidence": evidence})
     part.record({"findings": ["Snapshot {name} cannot be used: {problem}".format(**one) for one in source["rejected"]]})
+    part.record({"findings": source.get("skipped_logs", [])})
     if part.progress.has_leftovers:
         file = vault_steps.state_file(part)
         part.record({"findings": [f"A killed drill may have left data on the hosts in {file}. Run a drill with them."]})

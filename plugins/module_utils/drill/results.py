@@ -12,6 +12,7 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from ..catalog import passed_over
 from ..recovery.report.record import RecoveryRecord
 
 Result = dict[str, Any]
@@ -48,6 +49,7 @@ def vault_result(record: RecoveryRecord, file: str, attempts: int) -> Result:
             f"Snapshot {os.path.basename(rejection['path'])} cannot be used: {rejection['problem']}"
             for rejection in record["rejected_snapshots"]
         ]
+        + passed_over.describe_logs(snapshot)
         # Expired leases and sealed namespaces are normal in a drill, so they do not become findings.
         + [action for action in record.get("required_actions", ()) if "audit device" in action or "plugin" in action],
     }

@@ -36,6 +36,7 @@ from ..catalog.evidence import add_trial, read_record, summarize_found
 from ..catalog.fetch import FetchResult
 from ..catalog.history import EMPTY, judge_newest, read_history
 from ..catalog.inventory import get_likely_time, take_inventory
+from ..catalog.passed_over import omit_described
 from ..catalog.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_last_passed_test, list_own, make_trial
 from ..catalog.request import NEWEST, Request
 from ..catalog.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
@@ -228,7 +229,8 @@ def _restore(
     settings: Settings, snapshot: FetchResult, environ: Mapping[str, str], warnings: list[str]
 ) -> dict[str, int]:
     """Restore and check a snapshot, and return its numbers of secrets."""
-    warnings += snapshot.log_notes
+    warnings += snapshot.describe_skipped()
+    warnings += omit_described(snapshot.log_notes, snapshot.to_dict())
     with restored_node(settings.get_node(), snapshot, environ) as node:
         _check_content(node, settings.canaries, warnings)
         return _count_secrets(secrets_objects.Cluster(node.client), warnings)

@@ -12,6 +12,7 @@ from typing import Any
 
 from ...base.errors import CustodesError, RestoredNodeError, SnapshotError
 from ...base.times import format_utc
+from ...catalog import passed_over
 from ...catalog.evidence import add_trial, summarize_found
 from ...catalog.fetch import FetchResult
 from ...catalog.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Trial, make_trial
@@ -84,6 +85,7 @@ def _describe_source(snapshot: FetchResult, started_at: float) -> Record:
         "seconds": round(time.time() - started_at, 3),
         "needs_key_shares": Subject(snapshot).is_shamir,
         "rejected": snapshot.rejected,
+        "skipped_logs": passed_over.describe_logs(snapshot.to_dict()),
     }
 
 
