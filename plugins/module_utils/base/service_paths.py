@@ -23,6 +23,7 @@ from . import owned_files
 from .directories import MAX_LINKS, Directory, open_directory, open_path, read_trusted_link
 from .errors import FileError
 from .files import explain
+from .open_project import advise_private_copy, is_open_project
 from .owned_files import Content
 from .paths import make_directory, set_permissions
 
@@ -123,9 +124,13 @@ def make_work_directory(path: Path, *, check_mode: bool = False) -> None:
         advice += "Otherwise, choose another directory." if advice else "Choose another directory."
         raise FileError(f"Cannot create {path}: {explain(error)}. {advice}") from error
     if is_shared or (resolve(str(path)) != current and is_exposed(str(path), current)):
+        project = Path(current)
+        advice = "Use a directory that only you can write to."
+        if is_open_project(project) and path.absolute().is_relative_to(project):
+            advice = advise_private_copy(project)
         raise FileError(
             f"Cannot use {path}: another user can write to it or to one of its parent directories, and could forge its "
-            "files. No file was written. Use a directory that only you can write to."
+            f"files. No file was written. {advice}"
         )
 
 

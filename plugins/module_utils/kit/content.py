@@ -57,7 +57,8 @@ class EntryPoint(NamedTuple):
     @property
     def text(self) -> str:
         """The content of that file."""
-        text = f"---\n- name: {self.purpose}\n  ansible.builtin.import_playbook: custodes.security_dr.{self.playbook}\n"
+        name = f"{{{{ lookup('custodes.security_dr._kit_playbook', '{self.playbook}') }}}}"
+        text = f'---\n- name: {self.purpose}\n  ansible.builtin.import_playbook: "{name}"\n'
         return f"{text}  vars:\n    __kit_entry_point: true\n" if self.has_kit_defaults else text
 
 

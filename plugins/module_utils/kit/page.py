@@ -24,6 +24,7 @@ _PAGE = """\
 {recovery}
 
 Add `--check` to see the plan first. If the playbook stops, follow its message and run the same command again.
+If this kit is on a stick or a Windows drive, the playbook shows the command that copies it to your home directory.
 
 Cluster ID: {id}. Seal: {seal}. Snapshots: {stores}.
 

@@ -6,6 +6,7 @@
 import base64
 import gzip
 import json
+import re
 import tarfile
 from dataclasses import replace
 from types import SimpleNamespace
@@ -310,6 +311,12 @@ def test_only_a_takeover_inherits_the_binding_of_the_lost_release(kit, cluster, 
 def test_the_release_of_a_rehearsal_does_not_pass_for_the_chart(cluster):
     installed = {"chart": helm.wrap_manifest({"metadata": {}}, MANIFEST), "manifest": MANIFEST}
     assert "rehearsal" in str(release.check_rendering(Kubectl("copy"), "vault", installed, parse))
+
+
+def test_the_warnings_of_the_job_reach_the_controller(monkeypatch):
+    log = '{"changed": true, "problems": [], "warnings": ["No note."]}\n'
+    monkeypatch.setattr(record.job, "run_agent", lambda _kubectl, _arguments, result, _text: re.match(result, log)[1])
+    assert record.write_with_job(None, {}) == (True, ["No note."])
 
 
 def test_without_a_job_the_controller_records_the_kit(kit, tmp_path):

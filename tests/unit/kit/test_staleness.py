@@ -46,7 +46,8 @@ class Site(Estate):
         file.write_text(json.dumps({**config, "destinations": self.stores(names)}))
         if records:
             command = ["kit-record", f"--config={file}", f"--record={json.dumps(request)}"]
-            assert cli.main(command, {"VAULT_TOKEN": "t"}, out := io.StringIO()) == 0
+            out = io.StringIO()
+            assert cli.main(command, {"VAULT_TOKEN": "t"}, out) == 0
             self.answer = json.loads(out.getvalue())
         return kit
 

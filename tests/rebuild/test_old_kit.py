@@ -1,0 +1,82 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A colleague's copy of the kit misses the log archive and a move of the backups, and then recovers from a stick."""
+
+import json
+import re
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from lab.operator_shell import type_command
+from lab.sites import BUCKET, KIT_PASSWORD, check
+from lab.total_loss import RECOVER, start_world
+from rebuild import checks
+
+MOVED = f"s3://{BUCKET}/moved"
+OLD = "kit is old"
+COMMAND = shlex.join(["ansible-playbook", *RECOVER])
+
+
+@pytest.fixture(scope="module")
+def world():
+    with start_world("openbao", 1) as started:
+        yield started
+
+
+def list_snapshots(world, kit=None):
+    return " ".join(check(world.start("list-vault-snapshots.yml", cwd=kit).finish()).output.split())
+
+
+@pytest.fixture(scope="module")
+def moved(world, protected):
+    copy = shutil.copytree(world.kit, world.lab.directory / "old-kit")
+    world.store = world.store.replace("/prod?", "/moved?")
+    world.protect(vault_rpo=f"{checks.RPO}s")
+    return SimpleNamespace(copy=copy, of_copy=list_snapshots(world, copy), of_current=list_snapshots(world))
+
+
+def test_only_the_old_copy_gets_a_warning_in_the_listing(moved):
+    assert MOVED in moved.of_copy
+    assert (OLD in moved.of_copy, OLD in moved.of_current) == (True, False)
+
+
+@pytest.fixture(scope="module")
+def lost(world, moved):
+    """Put the old copy on a simulated stick, and follow the error."""
+    shutil.rmtree(world.kit)
+    shutil.copytree(moved.copy, world.kit)
+    world.lose()
+    world.blank(1)
+    stick = world.kit.rename(world.home / "my stick")
+    subprocess.run(["chmod", "-R", "777", stick], check=True)
+    refused = type_command(COMMAND, stick, world.environment, {})
+    advice = re.findall(r"\(umask.*", refused.output)[0]
+    Path(subprocess.check_output(["sh", "-c", f"{advice} && pwd"], text=True).strip()).rename(world.kit)
+
+
+def test_check_mode_names_the_move_before_any_snapshot(world, lost):
+    output = check(world.start(*RECOVER, "--check", **world.answers).finish()).output
+    assert output.index(MOVED) < output.index(".snap")
+
+
+def test_the_operator_can_decline_before_any_change(world, lost):
+    before = checks.list_files(world), world.list_objects()
+    answers = {"Vault password": KIT_PASSWORD, "Type takeover": "takeover", "this old kit": "no"}
+    typed = type_command(COMMAND, world.kit, world.environment, answers)
+    assert (typed.rc, typed.asked) == (2, list(answers))
+    assert (checks.list_files(world), world.list_objects()) == before
+
+
+def test_without_a_terminal_the_old_kit_takes_over_and_is_then_current(world, lost):
+    finished = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
+    checks.assert_serves(world, "first", verify=True)
+    assert "The log archive is now off" in " ".join(finished.output.split())
+    assert "Replace your copies" not in " ".join(finished.output.split())
+    assert checks.find_leaks(world, finished.output) == []
+    assert json.loads(world.read_objects()["prod/kit-record.snap.json"])["moved_to"] == []
+    assert OLD not in list_snapshots(world)
