@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.hosts import select_peers
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import explain_missing_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import (
@@ -15,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves, saved_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered, collect_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
@@ -42,6 +44,9 @@ class ActionModule(Action):
             saved, record = saved_servers.complete(saved, plan["connection"], may_log_in=not check_mode)
             options = {**plan["kit"], "servers": saved}
             written = kit.write(plan["kit_password"], options, check_mode=check_mode)
+            if len(record["nodes"]) > len(hosts):
+                # The kit does not describe a node that the inventory lacks, so it must not count as current.
+                record["nodes"] = select_peers(record["nodes"], collect_hosts(variables, Registered.INSPECTION.value))
             record["cluster_id"] = options["cluster_id"]
             if not check_mode:
                 record["edition"] = read_edition(kit.path).describe()

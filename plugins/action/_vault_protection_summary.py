@@ -29,7 +29,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.wo
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered, collect_free_bytes
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import (
+    Registered,
+    collect_free_bytes,
+    collect_protected_hosts,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
@@ -143,8 +147,9 @@ class ActionModule(Action):
         inventory = [str(source) for source in self._variables["ansible_inventory_sources"] if Path(source).exists()]
         regions = Regions(args["cluster_region"].strip(), args["seal_region"].strip())
         sites, free = self._describe_sites(), collect_free_bytes(self._variables, Registered.INSPECTION.value)
+        hosts = collect_protected_hosts(self._variables)
         return assess(
-            connection, login, os.environ, stores, plan.rpo, inventory, sites, regions, free_bytes=free, rto=args["rto"]
+            connection, login, os.environ, stores, plan.rpo, inventory, sites, regions, hosts, free, args["rto"]
         )
 
     def _describe_sites(self) -> Mapping[str, Any] | None:

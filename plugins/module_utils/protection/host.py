@@ -25,7 +25,7 @@ from ..node.agent_files import SavedFile, save_files
 from ..node.agent_jobs import ADDED_STORES, SECRET_ID
 from ..node.agent_needs import has_fapolicyd, read_systemd_version
 from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND
-from ..node.backup_agent import find_timer_problem
+from ..node.backup_agent import find_archiver_problem, find_timer_problem
 from ..node.own_addresses import list_own_addresses
 from ..node.server_config import read_configuration
 from ..node.server_identity import read_identity
@@ -92,7 +92,7 @@ class Facts(TypedDict, total=False):
         python: None if it does not run.
         sandbox_obstacle: see `sandbox.find_obstacle`.
         timeout: the time limit of the installed snapshot service.
-        timer_problem: see `find_timer_problem`. Only a host with a snapshot agent has it.
+        timer_problem, archiver_problem: see node/backup_agent.py. Only a host with a snapshot agent has them.
         data_free_bytes: the free disk space in the data directory of the running server, or None.
         units: the UNIT_OPTIONS of each service in `configs`.
         files: see `save_files`.
@@ -116,6 +116,7 @@ class Facts(TypedDict, total=False):
     credentials: dict[str, str]
     timeout: str
     timer_problem: str
+    archiver_problem: str
     data_free_bytes: int | None
     units: dict[str, dict[str, str]]
     files: dict[str, SavedFile]
@@ -177,6 +178,7 @@ def inspect_host(options: Mapping[str, Any], run: RunProgram) -> Facts:
         facts["unreadable"].append(str(error))
     if facts["configs"]["snapshot"]:
         facts["timer_problem"] = find_timer_problem(f"snapshot{suffix}", run)
+        facts["archiver_problem"] = find_archiver_problem(options["name"], run)
     facts["data_free_bytes"] = read_free_bytes(facts["server"].get("data_path", ""))
     facts["escrows"] = _ask_for_escrows(facts["configs"]["restore-test"], run)
     return facts
