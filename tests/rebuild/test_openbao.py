@@ -172,6 +172,7 @@ def test_the_updated_kit_recovers_a_later_write_although_the_installation_is_kil
     assert not world.ask(host, "sys/seal-status", verify=False).get("initialized")
     resumed = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
 
+    assert not resumed.record.get("kit_warnings")
     world.reboot()
     checks.assert_serves(world, "archived", verify=True)
     checks.assert_serves(world, "later", verify=True)

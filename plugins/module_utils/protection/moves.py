@@ -14,6 +14,7 @@ from ..catalog.kit_record import KitRecord, describe_kit, explain_missing_note, 
 from ..kit.staleness import for_record
 from ..stores import open_store
 from ..stores.credentials import CREDENTIALS
+from ..stores.identity import Identity
 from ..stores.spec import StoreSpec
 from .declaration import Options
 
@@ -21,14 +22,13 @@ NO_RECORD = "Cannot record the kit in the store, so its copies may be misjudged 
 
 
 def list_former(earlier: Sequence[StoreSpec], current: Sequence[StoreSpec]) -> list[Options]:
-    """Return each earlier store that gets no more backups, with the first options that `earlier` has for it."""
-    seen = {store.identity for store in current}
-    former = []
+    """Return each earlier store that gets no more backups. If it is listed twice, its later options win."""
+    kept = {store.identity for store in current}
+    former: dict[Identity, StoreSpec] = {}
     for store in earlier:
-        if store.identity not in seen:
-            seen.add(store.identity)
-            former.append(for_record(store))
-    return former
+        if store.identity not in kept:
+            former[store.identity] = former.get(store.identity, store).merge(store)
+    return list(map(for_record, former.values()))
 
 
 def prepare_for_agents(

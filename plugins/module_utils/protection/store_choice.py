@@ -59,8 +59,8 @@ class StoreChoice:
         return stores
 
     def list_earlier(self) -> list[StoreSpec]:
-        """Return the stores of the installed agents, and then those of the kit."""
-        return self._installed + self.in_kit
+        """Return the stores of the kit, which has their CAs, and then of the agents, whose keys can write."""
+        return self.in_kit + self._installed
 
     def find(self) -> list[StoreSpec]:
         """Return the stores, buckets first."""

@@ -18,7 +18,7 @@ from unit.backup.test_released import copy
 from unit.closed_port import CLOSED
 from unit.kit.test_kit import CERTIFICATE, STORE, path, source, write  # noqa: F401
 from unit.kit.test_released_kit import plant_sample
-from unit.protection.estate import Estate
+from unit.protection.estate import CA, Estate
 
 RECORD = "kit-record.snap.json"
 CLUSTER = {"cluster_id": "1", "versions": [], "nodes": {}, "obstacle": "", "has_program": True}
@@ -97,13 +97,14 @@ def test_a_note_that_cannot_be_left_is_reported(site, tmp_path):
 @pytest.mark.parametrize("playbook", ["protect", "protect_pods"])
 @pytest.mark.parametrize(("server", "keys"), [("old", ["key", "next"]), ("new", ["key"])])
 def test_a_former_bucket_gets_only_keys_of_its_own_server_and_no_agent_sees_them(site, playbook, server, keys):
-    old = {**STORE, "endpoint_url": "https://old.example"}
+    old = {**STORE, "endpoint_url": "https://old.example", "ca_cert": str(CA)}
     new = {**STORE, "endpoint_url": f"https://{server}.example", "bucket": "next", "access_key": "next"}
     for store in (old, new):
         plan = getattr(site, playbook)({"vault_store": store, "vault_snapshot_kubernetes_image": "own"}).controller
     with patch.object(moves, "leave_note", side_effect=StoreError("Refused.")) as leave_note:
         request, [warning] = moves.prepare_for_agents(plan.former_stores, plan.stores, CLUSTER)
     assert [call.args[0]["access_key"] for call in leave_note.call_args_list] == keys
+    assert leave_note.call_args.args[0]["ca_cert"]
     assert request["former_stores"] == []
     assert "s3://backups/prod" in warning
 
