@@ -47,7 +47,7 @@ def describe_host(name: str, url: str, facts: Mapping[str, Any]) -> Host:
     config = facts.get("configs", {}).get("snapshot")
     if not config:
         return host if _may_hide_agent(facts) else replace(host, timer=MISSING, archiver=MISSING)
-    archiver = facts.get("archiver_problem") or RUNNING
+    archiver = facts["archiver_problem"] or RUNNING
     return replace(
         host,
         timer=facts["timer_problem"] or RUNNING,
