@@ -36,6 +36,7 @@ def test_only_production_gets_the_note(start, vault, options, has_agent, notes):
     context.state["chosen"] = {"name": "a.snap", "key_counts": {"core": 3}, "manifest": {"cluster_name": "old"}}
     context.journal.put(RestoreRun(reports={"one": {"has_agent": has_agent}, "two": {"has_agent": False}}))
     note = {"cluster_id": HEALTH["cluster_id"], "snapshot": "a.snap", "key_counts": {"core": 3}, "names": ["old"]}
+    note["lasting_keys"] = 0
     assert [one["options"]["note"] for one in request_backups(context)] == [note if gets else None for gets in notes]
 
 

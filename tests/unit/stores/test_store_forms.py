@@ -198,4 +198,7 @@ def test_diff_keeps_two_urls_with_the_same_name_apart(tmp_path, program, monkeyp
     else:
         options = argparse.Namespace(names=[old, new], store=[], config="", identity=None, dest=str(tmp_path))
         snapshot_tools._diff(snapshot_tools._open_stores(options, {}), options)
-    assert found == [(["2026-12-01"], "node.snap"), (["2026-12-02"], "node.snap")]
+    assert [(places, request.text) for places, request in found] == [
+        (["2026-12-01"], "node.snap"),
+        (["2026-12-02"], "node.snap"),
+    ]

@@ -11,6 +11,7 @@ from typing import Any
 from ...base.errors import VaultError
 from ...catalog.lineage import identify
 from ...snapshot.manifest import Manifest
+from ...snapshot.passport import get_passport
 from ..common.backup_steps import request_check
 from ..engine.context import Context
 from ..engine.run import Operation
@@ -42,5 +43,6 @@ def describe_restore(context: Context) -> dict[str, Any]:
         "cluster_id": cluster_id,
         "snapshot": snapshot.get("name") or snapshot["path"],
         "key_counts": snapshot.get("key_counts") or {},
+        "lasting_keys": get_passport(snapshot)["lasting_keys"],
         "names": [name for name in (source.name, *source.former_names) if name],
     }
