@@ -66,8 +66,12 @@ def test_recovery_takes_the_newest_and_retention_keeps_them(origin, other, tmp_p
         _write_marker(other, "after the recovery")
     wait_for_next_second()
     second = back_up(other.client(), other.ca_file, tmp_path, retention=retention)
-    assert second.destinations[0]["pruned"] == [first.snapshot["name"]], second
+    assert list(second.snapshot["abandoned"]) == [first.snapshot["name"]], second
+    wait_for_next_second()
+    third = back_up(other.client(), other.ca_file, tmp_path, retention=retention)
+    assert third.destinations[0]["pruned"] == [second.snapshot["name"]], third
     assert {str(path.relative_to(directory)) for path in directory.rglob("*.snap*") if path.suffix != ".json"} == {
         *names,
-        second.snapshot["name"],
+        first.snapshot["name"],
+        third.snapshot["name"],
     }

@@ -75,10 +75,10 @@ class OwnNode:
     def read_server_index(self) -> int:
         return int(self._client.status("sys/leader")[1].get("raft_applied_index") or 0)
 
-    def prune(self, archive: Archive, since: float) -> None:
+    def prune(self, archive: Archive, since: float, now: float) -> None:
         former_names = sanitize(self._manifest.get("former_names"), [str])
         if self._leader:
-            prune_log(archive, {self._leader.owner, *map(name_owner, former_names)}, since, time.time())
+            prune_log(archive, {self._leader.owner, *map(name_owner, former_names)}, since, now)
 
     def read_snapshot(self) -> OwnSnapshot | None:
         path = self._settings.state_directory / state.STATE

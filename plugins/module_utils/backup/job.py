@@ -30,6 +30,7 @@ from ..base.errors import (
 )
 from ..base.run_lock import locked
 from ..base.untrusted import MAX_ITEMS, sanitize
+from ..catalog.abandoned import iter_abandoned, list_recorded, select_kept
 from ..catalog.clusters import advise
 from ..catalog.copies import MAX_CLOCK_SKEW, MAX_COMPARED
 from ..catalog.kit_record import check_kit, read_kit_record
@@ -375,6 +376,17 @@ class _Run:
             for name, copy in copies.items()
         ]
 
+    def _record_abandoned(self, manifest: Manifest, now: datetime) -> None:
+        """Add to the manifest the snapshots that the retention must spare. See catalog/abandoned.py."""
+        abandoned = list_recorded(self.state.last_snapshot or {})
+        for upload in self.uploads:
+            sample = [one.manifest for one in upload.sample]
+            if upload.last_good:
+                sample.append(upload.last_good)
+            abandoned += iter_abandoned(manifest, self.line, sample, upload.entries)
+        if kept := select_kept(abandoned, now.timestamp()):
+            manifest["abandoned"] = kept
+
     def _read_pki(self, leader: VaultClient, manifest: Manifest) -> None:
         if not self.settings.metrics_file:
             return
@@ -456,6 +468,7 @@ class _Run:
         self.line = self._trace(identify(manifest))
         self._record_line(manifest)
         manifest["flagged"] = self._get_flag_reason(info, origin)
+        self._record_abandoned(manifest, taken_at)
         misdated = {entry.name for upload in self.uploads for entry in upload.entries if entry.taken_at > taken_at}
         if misdated and not manifest["flagged"]:
             manifest["follows"] = sorted(misdated)[-MAX_ITEMS:]

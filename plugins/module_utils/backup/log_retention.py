@@ -9,9 +9,10 @@ import math
 from collections.abc import Collection, Container, Sequence
 
 from ..base.errors import FileError, RefusedError
+from ..catalog.abandoned import Abandoned, select_kept
 from ..catalog.copies import affects_one_item
 from ..catalog.log_chains import StoredChains, to_base
-from ..catalog.timeline import Chain
+from ..catalog.timeline import Base, Chain
 from ..raft_log.archive import Archive, open_archive, select
 from ..raft_log.segments import HOUR, PROOF, SNAPSHOT, Segment
 from ..snapshot.names import LOG_FOLDER
@@ -29,25 +30,45 @@ def list_needed_snapshots(store: Store, snapshots: Container[str], since: float,
     chains = StoredChains(archive, archive.list_chains(), snapshots, now)
     timeline = chains.timeline
     bases = [base for chain in timeline.chains for base in timeline.list_needed(chain, since, chains.is_stored)]
+    for owner in {chain.owner for chain in timeline.chains}:
+        own = [chain for chain in timeline.chains if chain.owner == owner]
+        bases += _find_abandoned_bases(chains, own, now).values()
     return {member.name for member in map(chains.read_member, bases) if member}
 
 
 def prune_log(archive: Archive, owners: Collection[str], since: float, now: float) -> None:
     """Delete what no recovery to `since` or later needs from the chains of one cluster, which has had these names.
 
-    The log after the newest snapshot always stays. Raises FileError, but a refusal only after the other deletions.
+    The log after the newest snapshot always stays, and for a time also that of each ended chain.
+    Raises FileError, but a refusal only after the other deletions.
     """
     snapshots = {entry.name for entry in archive.segments.store.list_snapshots() if entry.has_manifest}
     chains = StoredChains(archive, archive.list_chains(), snapshots, now)
     own = [chain for chain in chains.timeline.chains if chain.owner is None or chain.owner in owners]
     pruning = _Pruning(chains, since)
+    abandoned = _find_abandoned_bases(chains, own, now)
     for chain in own:
-        if chain is not own[-1] and pruning.has_expired(chain):
+        if chain.name in abandoned:
+            pruning.shorten_chain(chain, abandoned[chain.name])
+        elif chain is not own[-1] and pruning.has_expired(chain):
             pruning.delete_chain(chain)
         else:
             pruning.shorten_chain(chain)
     if pruning.refusal:
         raise pruning.refusal
+
+
+def _find_abandoned_bases(chains: StoredChains, own: Sequence[Chain], now: float) -> dict[str, Base]:
+    """Return the newest stored base of each ended chain that must stay. A gap cannot be told from a restore."""
+    ended = [Abandoned(chain.name, later.began_at) for chain, later in zip(own, own[1:])]
+    kept = select_kept(ended, now)
+    bases = {}
+    for chain in own:
+        if chain.name in kept and chain.bases:
+            stored = filter(chains.is_stored, reversed(chain.bases))
+            # If this store has none, another store can still have the last one.
+            bases[chain.name] = next(stored, chain.bases[-1])
+    return bases
 
 
 class _Pruning:
@@ -66,10 +87,11 @@ class _Pruning:
             self._delete_folder(f"{LOG_FOLDER}/{chain.name}/")
             self._delete(self._chains.notes[chain.name])
 
-    def shorten_chain(self, chain: Chain) -> None:
+    def shorten_chain(self, chain: Chain, kept: Base | None = None) -> None:
         cut = self._chains.timeline.find_cut(chain, self._since, self._chains.is_stored)
         if cut is None:
             return
+        cut = min(cut, kept or cut)
         notes = self._chains.notes[chain.name]
         snapshots = select(notes, SNAPSHOT)
         self._delete([note for note in snapshots if to_base(note) < cut])

@@ -23,6 +23,7 @@ from typing import Any
 
 from ..base.errors import FileError, ManifestError, RefusedError, SnapshotError, StoreError
 from ..base.times import format_exact_time
+from ..catalog.abandoned import list_recorded
 from ..catalog.clusters import Seen, read_sample
 from ..catalog.copies import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
 from ..catalog.generations import describe_previous, estimate_generations
@@ -303,6 +304,7 @@ class Upload:
                     expired = select_expired(
                         self.store, self.entries, now, rule, line, own_names, self._warn_skipped, newest
                     )
+                    expired = self._spare_abandoned(expired)
                     expired = self._spare_bases(expired, now)
                     self._warn_orphans(now, rule.max_age_days, expired)
                     if forget:
@@ -313,6 +315,13 @@ class Upload:
         except FileError as error:
             self.prune_problem = str(error)
             self.warnings.append(f"Cannot delete old snapshots from {self.label}: {error}")
+
+    def _spare_abandoned(self, expired: list[StoredSnapshot]) -> list[StoredSnapshot]:
+        if self.has_lost_manifests:
+            # This run has not seen which snapshots are abandoned.
+            return []
+        kept = {one.name for one in list_recorded(self._manifest)}
+        return [entry for entry in expired if entry.name not in kept]
 
     def _spare_bases(self, expired: list[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:
         if not expired or not self.destination.log_days:

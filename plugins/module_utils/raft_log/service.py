@@ -58,7 +58,7 @@ class Node(Protocol):
     def read_server_index(self) -> int:
         """Return the Raft index that the running server has applied, or 0 if it does not report it."""
 
-    def prune(self, archive: Archive, since: float) -> None:
+    def prune(self, archive: Archive, since: float, now: float) -> None:
         """Delete the part of this cluster's log that no recovery to `since` or later needs."""
 
     def read_snapshot(self) -> OwnSnapshot | None:
@@ -214,7 +214,7 @@ class Service:
         self._pruned_at[shipper.label] = time.time()
         if self._leader and shipper.chain:
             with self._attempt(f"delete old segments from {shipper.label}"):
-                self._node.prune(shipper.archive, now - self._options.keep_days * 24 * HOUR)
+                self._node.prune(shipper.archive, now - self._options.keep_days * 24 * HOUR, now)
 
     def prove(self) -> None:
         if request := self._mailbox.get_open_request():

@@ -85,6 +85,7 @@ class Manifest(TypedDict, total=False):
     since: object
     restored_at: object
     answered_at: object
+    abandoned: object
     follows: object
     recipients: object
     replayed_to: object

@@ -31,6 +31,7 @@ SCHEMA = {
     "recovery_key_mark": str,
     "root_key_mark": str,
     "cluster_mark": str,
+    "leader_mark": str,
     "product": str,
     "nodes": [str],
     "versions": [str],
@@ -48,6 +49,9 @@ _WRAPPING_KEY = b"core/wrapping/jwtkey"
 """A cluster writes this entry once. It sorts after all other entries that describe the seal and the product."""
 KEY_ENTRIES = frozenset({SEAL, RECOVERY, STORED_KEYS, KEYRING, _SHAMIR_KEY, _RECOVERY_KEY, _WRAPPING_KEY})
 """Entries whose values the passport or `keys.Keys` needs."""
+
+LEADERS = b"core/leader/"
+"""A leader writes an entry in this folder after its election, and again after a restore."""
 
 MAX_KEY_ENTRY_BYTES = 2**20
 """Larger entries are ignored. This is Vault's default limit."""
@@ -78,6 +82,7 @@ class Passport(TypedDict):
     recovery_key_mark: str
     root_key_mark: str
     cluster_mark: str
+    leader_mark: str
     product: str
     nodes: list[str]
     versions: list[str]
@@ -98,6 +103,7 @@ class PassportCollector:
         self._leases: dict[bytes, int] = {}
         self._sealed_namespaces = 0
         self._present_key_id = ""
+        self._leader_mark = ""
         self._products: set[str] = set()
 
     @property
@@ -106,8 +112,11 @@ class PassportCollector:
         return _WRAPPING_KEY in self.entries
 
     def add_entry(self, key: bytes, value_field: bytes) -> None:
-        """Keep one of KEY_ENTRIES. `value_field` is the part of the protobuf message after the key."""
-        self.entries[key] = value_field
+        """Take one of KEY_ENTRIES or LEADERS. `value_field` is the part of the protobuf message after the key."""
+        if key.startswith(LEADERS):
+            self._leader_mark = _mark(self._leader_mark.encode() + value_field)
+        else:
+            self.entries[key] = value_field
 
     def add_nodes(self, configuration: object) -> None:
         """Keep the Raft configuration in meta.json."""
@@ -179,6 +188,7 @@ class PassportCollector:
         passport["recovery_key_mark"] = _mark(entries.get(_RECOVERY_KEY, b""))
         passport["root_key_mark"] = _mark(entries.get(STORED_KEYS, b""))
         passport["cluster_mark"] = _mark(entries.get(_WRAPPING_KEY, b""))
+        passport["leader_mark"] = self._leader_mark
         if len(self._products) == 1:
             [passport["product"]] = self._products
         return get_passport({"passport": passport})

@@ -29,11 +29,11 @@ FIELD: Final = "age"
 PUBLIC_FIELDS = (
     *("format", "name", "taken_at", "index", "term", "size", "sha256"),
     *("cluster_id", "seal_type", "key_counts", "flagged", "recipients", "site", "site_generation", "rpo_seconds"),
-    *("escrow_of", "former_names", "copies", "since", "restored_at", "follows", "is_public"),
+    *("escrow_of", "former_names", "copies", "since", "restored_at", "follows", "abandoned", "is_public"),
 )
 """The fields that the backup's retention and its comparison of snapshots need."""
-_PUBLIC_PASSPORT = ("key_generation", "root_key_mark", "recovery_key_mark", "lasting_keys")
-"""Hashes of encrypted keys, which show only that a key has changed, and a count for the comparison."""
+_PUBLIC_PASSPORT = ("key_generation", "root_key_mark", "recovery_key_mark", "leader_mark", "lasting_keys")
+"""Hashes of encrypted entries, which show only that an entry has changed, and a count for the comparison."""
 
 _CHUNK = 2**20
 _NOT_A_SNAPSHOT = re.compile(r"recovery-lock-.*|(last-proof|restore-evidence|kit-record)\.snap|.*\.restore-test\.snap")

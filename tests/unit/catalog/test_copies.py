@@ -125,7 +125,7 @@ def test_a_copy_does_not_make_production_skip_its_backup(prefix, copy):
 def test_a_successor_continues_the_backups(prefix, moves):
     for index, cluster in enumerate([PROD, *moves], 100):
         assert prefix.back_up(cluster, index) == prefix.choose()
-    assert {prefix.back_up(moves[-1], 200, hours=72, retention=SHORT)} == prefix.names()
+    assert {prefix.back_up(moves[-1], 200, hours=31 * 24, retention=SHORT)} == prefix.names()
 
 
 def test_a_successor_with_another_name_needs_one_confirmation(prefix):

@@ -69,7 +69,7 @@ def list_periods(archive):
 
 
 def prune(archive, since, owner="vault"):
-    log_retention.prune_log(archive, [owner], since, at(999))
+    log_retention.prune_log(archive, [owner], since, at(9999))
 
 
 def reopen(path, **options):

@@ -89,8 +89,8 @@ class Node(Server):
     def read_server_index(self):
         return self.read_applied_index()
 
-    def prune(self, archive, since):
-        prune_log(archive, [self.leader.owner], since, time.time())
+    def prune(self, archive, since, now):
+        prune_log(archive, [self.leader.owner], since, now)
 
     def read_snapshot(self):
         return self.snapshots[-1] if self.snapshots else None
@@ -270,12 +270,12 @@ def test_a_stop_ships_the_rest_while_another_store_hangs(tmp_path):
         running.result()
 
 
-def test_the_leader_prunes_an_ended_chain_after_two_days(node, monkeypatch):
+def test_the_leader_prunes_an_ended_chain_after_30_days(node, monkeypatch):
     node.apply((4, "", b""))
     node.restart()
     node.settle()
     now = time.time()
-    for hours, is_kept in ((999, True), (47, True), (49, True), (49.3, False)):
+    for hours, is_kept in ((999, True), (719, True), (721, True), (721.3, False)):
         monkeypatch.setattr(time, "time", lambda hours=hours: now + hours * 3600)
         node.service.prune(node.service.shippers[0])
         assert bool(node.archive.read_after(node.snapshots[0].member.sha256)) is is_kept

@@ -1,13 +1,16 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The rules for expiring keys fit the names that real servers write. moto simulates the KMS."""
+"""Real servers write the entries by which a backup knows expiring keys and a restore. moto simulates the KMS."""
 
 import secrets
+from contextlib import suppress
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from hvac.exceptions import VaultError
 from lab.playbook import make_origin, take_snapshot
+from lab.processes import wait_for
 
 ROUNDS = 15
 
@@ -36,7 +39,7 @@ def use(cluster, prefix):
     secret_id = client.write(f"{prefix}auth/a/role/r/secret-id")["data"]["secret_id"]
     token = client.write(f"{prefix}auth/a/login", role_id="r", secret_id=secret_id)["auth"]["client_token"]
     cluster.client(token=token).write(f"{prefix}cubbyhole/note", value=1)
-    client.write(f"{prefix}auth/token/create", ttl="1h", wrap_ttl="1h")
+    client.write_data(f"{prefix}auth/token/create", data={"ttl": "1h"}, wrap_ttl="1h")
     client.write(f"{prefix}my-ssh/creds/r", ip="127.0.0.1")
     serial = client.write(f"{prefix}my-pki/issue/r", common_name="a", ttl="1h")["data"]["serial_number"]
     client.write(f"{prefix}my-pki/revoke", serial_number=serial)
@@ -64,3 +67,22 @@ def test_only_the_secrets_add_lasting_keys(cluster, tmp_path, prefix):
     assert sum(after.key_counts.values()) - sum(before.key_counts.values()) > 20 * ROUNDS
     # A periodic job of the server can add a few keys.
     assert ROUNDS <= after.passport["lasting_keys"] - before.passport["lasting_keys"] < 2 * ROUNDS
+
+
+def lacks_mount(client, path):
+    with suppress(VaultError):
+        return path not in client.sys.list_mounted_secrets_engines()["data"]
+    return False
+
+
+@pytest.mark.both_products(extra_on_vault=True)
+def test_only_a_restore_changes_the_mark_of_the_leader_within_a_term(cluster, tmp_path):
+    client, file = cluster.client(), take_snapshot(cluster, tmp_path / "first")
+    client.write("sys/mounts/later", type="kv")
+    first, second = verify_file(file), verify_file(take_snapshot(cluster, tmp_path / "second"))
+    client.sys.restore_raft_snapshot(file.read_bytes())
+    wait_for("the restore", lambda: lacks_mount(client, "later/"))
+    restored = verify_file(take_snapshot(cluster, tmp_path / "restored"))
+
+    assert restored.term == second.term
+    assert first.passport["leader_mark"] == second.passport["leader_mark"] != restored.passport["leader_mark"]
