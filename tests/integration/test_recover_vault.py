@@ -221,7 +221,7 @@ def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> Non
     [rejected] = record["rejected_snapshots"]
     assert rejected["path"] == f"s3://{BUCKET}/prod/{damaged_snapshot_name(total.origin)}"
     assert "state.bin" in rejected["problem"] or "gzip" in rejected["problem"], rejected
-    assert f"Rejected snapshot {rejected['path']}" in total.finished.output
+    assert f"LEFT BEHIND: {damaged_snapshot_name(total.origin)}" in total.finished.output
 
 
 def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:

@@ -139,7 +139,7 @@ def test_the_shares_of_its_day_open_later_snapshots_until_the_root_key_changes(w
     assert (world.outcome.failed_step, world.cluster.nodes[0].health()) == (Step.COMBINE, 501)
     assert world.seal_key_lost(key_shares=old_shares)
     assert list_written(world) == ["first"]
-    assert f"Skipped snapshot {newest.snapshot['name']}: it has another root key" in world.outcome.output
+    assert f"Skipped {newest.snapshot['name']}: it has another root key" in world.outcome.output
 
     world.rewind("rotated")
     world.escrowed()

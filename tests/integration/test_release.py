@@ -119,7 +119,7 @@ def test_another_user_recovers_with_the_installed_collection(artifact: Path, lab
     assert secret["data"]["data"] == origin.seed.value
     assert f"task path: {home}/.ansible/collections/" in run.stdout
     assert f"{ROOT}/" not in run.stdout
-    assert "Skipped a store" in run.stderr
+    assert "Skipped any newer snapshot" in run.stderr
     assert login.secret_id not in run.stdout + run.stderr
     (record,) = kit.glob("vault-recovery/recovery-*.json")
     assert record.stat().st_uid == user.pw_uid

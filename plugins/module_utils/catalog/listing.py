@@ -88,7 +88,7 @@ def _predict_choice(stores: Sequence[Store], now: datetime) -> tuple[dict[str, A
         found = preview(stores, CANDIDATES, now, max_bytes=0)
     except (SnapshotError, FileError):
         return None, []
-    if found.copy.entry.taken_at == UNKNOWN_TIME:
+    if found.manifest is None and found.copy.entry.taken_at == UNKNOWN_TIME:
         return None, []
     skipped = found.describe_skipped()
     return _describe(found.copy), [f"'latest' means {found.title}.", *skipped] if skipped else []
