@@ -76,7 +76,7 @@ def test_without_a_terminal_the_old_kit_takes_over_and_is_then_current(world, lo
     finished = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
     checks.assert_serves(world, "first", verify=True)
     assert finished.record["moved_to"] == [MOVED]
-    assert OLD in finished.output.rpartition("Step 7")[2]
+    assert finished.output.rindex(OLD) > finished.output.index("Install the agent")
     assert "The log archive is now off" in " ".join(finished.output.split())
     assert "Replace your copies" not in " ".join(finished.output.split())
     assert checks.find_leaks(world, finished.output) == []
