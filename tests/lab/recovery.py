@@ -157,6 +157,9 @@ class Recovery:
                 settings = replace(settings, typed_lease_answer=self.typed.get(request["task"], ""))
             if request["task"] == "ask_age_key":
                 settings = replace(settings, typed_age_identity=self.typed.get(request["task"], ""))
+            if request["task"] == "interview":
+                unanswered = {question["name"]: None for question in request["input"]["questions"]}
+                settings = replace(settings, typed={**unanswered, **settings.typed})
             changes = [one for one in request["operations"] if one["name"] in ("stop", "start", "set_aside")]
             self._commands += [(one["name"], one["host"]) for one in changes]
             answers = [{"item": one, **self.answer(one, terminal, check)} for one in request["operations"]]
