@@ -23,13 +23,14 @@ from lab.vault import VaultCluster
 from lab.writer import MOUNT
 
 from .agent_host import CLOCK_STEP
+from .bucket import Bucket
 from .ledger import Ledger, Marker
 
 VERSIONS = {"openbao": (binaries.OPENBAO, binaries.OPENBAO_2_7), "vault": (binaries.VAULT, binaries.VAULT_2_0)}
 
 
 class Estate:
-    """`stack` ends all processes. `seconds` are the times that the operator will request."""
+    """`stack` ends all processes. `moments` are the times that the operator will request."""
 
     def __init__(self, lab, kms, stack, setup):
         self.lab, self.kms, self.stack = lab, kms, stack
@@ -37,8 +38,8 @@ class Estate:
         self.has_log = mode == "log"
         self.name = secrets.token_hex(4)
         self.ledger, self.numbers = Ledger(), itertools.count()
-        self.seconds = []
-        self.is_upgraded = self.is_agent_stopped = False
+        self.moments, self.buckets = [], []
+        self.is_upgraded = self.is_agent_stopped = self.has_failed_proof = False
         self.absent_since = math.inf
         self.seal = self._create_seal() if seal_type == "transit" else {}
         self.cluster = self.create_cluster("prod")
@@ -50,12 +51,25 @@ class Estate:
         inventory = lab.inventory(self.cluster)
         self.origin = Origin(self.cluster, seed(self.cluster), self.token, self.keys, 2, (), inventory, Path())
         self.login = raft_log.prepare(self.cluster)
-        self.store = raft_log.create_store(lab.moto)
-        if not self.has_log:
-            del self.store["log_key"]
-        self.s3, self.bucket = lab.moto.s3(), {"Bucket": self.store["bucket"]}
+        self.add_store()
         self.proxy = stack.enter_context(FaultyS3(lab.moto.endpoint))
         self.agent = self.create_agent(self.node)
+
+    @property
+    def bucket(self):
+        return self.buckets[-1]
+
+    @property
+    def store(self):
+        return self.bucket.options
+
+    def add_store(self):
+        options = raft_log.create_store(self.lab.moto)
+        if not self.has_log:
+            del options["log_key"]
+        if self.buckets:
+            options = {**self.store, "bucket": options["bucket"]}
+        self.buckets.append(Bucket(self.lab.moto.s3(), options))
 
     def _create_seal(self):
         self.kms.client().write(f"transit/keys/{self.name}")
@@ -138,32 +152,19 @@ class Estate:
         return False
 
     def mark(self, label):
-        """Write a marker, and return a full second that is after it and before the next one."""
+        """Write a marker, and return a time that is after it and before the next one."""
         name, sent = f"{next(self.numbers):03}-{label}", time.time()
         self.admin.write(f"{MOUNT}/markers/{name}", value=name)
         self.ledger.get_branch().markers.append(Marker(name, sent, time.time(), self.keys, self.is_upgraded))
-        return pass_second()
+        return time.time()
 
     def read_markers(self):
         self.cluster.wait_active()
         listing = self.admin.list(f"{MOUNT}/markers")
         return sorted(listing["data"]["keys"]) if listing else []
 
-    def list_objects(self):
-        pages = self.s3.get_paginator("list_objects_v2").paginate(**self.bucket)
-        return {one["Key"]: one["ETag"] for page in pages for one in page.get("Contents", ())}
-
-    def delete_objects(self, *prefixes):
-        for key in self.list_objects():
-            if key.startswith(prefixes):
-                self.s3.delete_object(**self.bucket, Key=key)
-
-    def list_snapshots(self):
-        manifests = (key for key in self.list_objects() if key.endswith("Z.snap.json"))
-        return sorted(key.removesuffix(".json") for key in manifests if key.startswith("prod/prod-"))
-
-    def note_snapshots(self):
-        self.ledger.note_snapshots(self.list_snapshots(), time.time())
+    def survey(self):
+        return self.bucket.survey(self.ledger.get_branch())
 
     def copy_disk(self, cluster, agent):
         storage = json.loads(cluster.nodes[0].config_file.read_text())["storage"]
@@ -173,10 +174,3 @@ class Estate:
         shutil.copytree(self.node.data, cluster.nodes[0].data)
         self.node.resume()
         shutil.copy(self.agent.directory / "state/state.json", agent.directory / "state")
-
-
-def pass_second():
-    """Wait for the next full second, and return it."""
-    second = math.ceil(time.time())
-    wait_for("the second is over", lambda: time.time() > second + 0.01)
-    return second

@@ -3,13 +3,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The events of a history. One that returns a function lasts through the next event, and that function ends it."""
 
+import json
 import math
-import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves
 from lab import backup
 from lab.disasters import rotate_root_key, store_escrow
 from lab.playbook import take_snapshot
@@ -18,10 +19,11 @@ from lab.proof import run_proof
 from lab.writer import MOUNT
 
 from . import trials
-from .estate import pass_second
-from .ledger import Trial
+from .ledger import Kind, Trial
 
 STORE_DELAY = 11
+LARGE_MOUNT_KEYS = 200
+LOGINS = 100
 
 
 def restart(estate):
@@ -67,12 +69,56 @@ def delete_mount(estate):
     path = f"app-{next(estate.numbers)}"
     estate.admin.sys.enable_secrets_engine("kv", path)
     _write_many(estate.admin, path)
-    estate.seconds.append(estate.mark("mounted"))
+    estate.moments.append(estate.mark("mounted"))
     estate.admin.sys.disable_secrets_engine(path)
+
+
+def delete_most(estate):
+    """A mass deletion: the removed mount has most of the keys. A recovery may have brought the mount back."""
+    if "large/" not in estate.admin.sys.list_mounted_secrets_engines()["data"]:
+        estate.admin.sys.enable_secrets_engine("kv", "large")
+    for number in range(LARGE_MOUNT_KEYS):
+        estate.admin.write(f"large/{number}", value="filler")
+    back_up(estate)
+    estate.admin.sys.disable_secrets_engine("large")
+    estate.ledger.is_suspect = True
+    estate.mark("deleted")
+    back_up(estate)
+
+
+def revoke_logins(estate):
+    """The logins have most of the keys, but their end is no loss of data."""
+    estate.admin.write("auth/token/roles/app", orphan=True)
+    for _number in range(LOGINS):
+        estate.admin.write("auth/token/create/app", policies=["default"], ttl="1h")
+    back_up(estate)
+    estate.admin.write("sys/leases/revoke-prefix/auth/token/create/app", sync=True)
+    estate.mark("revoked")
+    back_up(estate)
+
+
+def move_store(estate):
+    """Do what protect_vault does for a new store, which the agent can reach. Somebody keeps the old kit."""
+    estate.agent.kill()
+    estate.survey()
+    old = estate.store
+    estate.add_store()
+    file = estate.agent.directory / "snapshot.json"
+    config = json.loads(file.read_text())
+    config["destinations"][0]["bucket"] = estate.bucket.name
+    file.write_text(json.dumps(config))
+    estate.ledger.escrow_keys = ()
+    _heal_store(estate)
+    back_up(estate)
+    estate.start_agent()
+    cluster_id = estate.admin.sys.read_seal_status()["cluster_id"]
+    record = {"cluster_id": cluster_id, "versions": [], "nodes": {}, "obstacle": "", "has_program": True}
+    moves.write_from_controller([old], [estate.store], record)
 
 
 def back_up(estate):
     estate.run_backup(estate.agent)
+    estate.survey()
 
 
 def escrow(estate):
@@ -90,6 +136,7 @@ def prove(estate):
         record, checks = run_proof(
             estate.lab, estate.cluster, estate.store, directory, login=login, key_shares=estate.keys
         )
+        estate.has_failed_proof |= any(check["result"] == "failed" for check in checks.values())
         has_present_keys = started_at - record["source"]["age_seconds"] > estate.ledger.keys_changed_at
         if has_present_keys and checks.get("escrow", {}).get("result") == "proven":
             trials.require_survival(estate, "seal_key_lost", "the assessment agrees with the proof")
@@ -102,7 +149,7 @@ def slow_store(estate):
         job = pool.submit(back_up, estate)
         wait_for("the backup lists the store", lambda: job.done() or "ListObjectsV2" in estate.proxy.seen)
         time.sleep(STORE_DELAY)
-        estate.seconds.append(estate.mark("delayed"))
+        estate.moments.append(estate.mark("delayed"))
         estate.mark("mistake")
     job.result()
 
@@ -111,12 +158,12 @@ def absent_store(estate):
     """Only the agents lose the store. The operator still reaches it."""
     estate.proxy.fail("unavailable")
     estate.absent_since = min(estate.absent_since, time.time())
+    return lambda: _heal_store(estate)
 
-    def end():
-        estate.proxy.heal()
-        estate.absent_since = math.inf
 
-    return end
+def _heal_store(estate):
+    estate.proxy.heal()
+    estate.absent_since = math.inf
 
 
 def stop_agent(estate):
@@ -134,30 +181,29 @@ def step_clock(estate):
     """Simulated: the agent's wall clock is a day ahead."""
     file = estate.agent.directory / "clock-ahead"
     file.touch()
+    estate.ledger.is_suspect = True
     return file.unlink
 
 
 def damage_snapshot(estate):
-    _damage(estate, estate.list_snapshots()[-1])
+    _damage_newest(estate, Kind.BACKUP)
 
 
 def damage_log(estate):
-    segments = [key for key in estate.list_objects() if "-entries-" in key]
-    _damage(estate, max(segments, key=os.path.basename))
+    _damage_newest(estate, Kind.SEGMENT)
 
 
-def _damage(estate, key):
-    content = bytearray(estate.s3.get_object(**estate.bucket, Key=key)["Body"].read())
-    middle = len(content) // 2
-    content[middle] = (content[middle] + 1) % 256
-    estate.s3.put_object(**estate.bucket, Key=key, Body=bytes(content))
-    estate.ledger.damaged.append(key.rpartition("/")[2])
+def _damage_newest(estate, kind):
+    """A new store can still be empty."""
+    if stored := [one for one in estate.survey() if one.kind is kind]:
+        estate.bucket.damage(max(stored, key=lambda one: one.name).key)
 
 
 def foreign(estate):
     """The cluster that has the seal key stores a snapshot under production's prefix."""
     for file in take_snapshot(estate.kms, estate.make_directory("foreign")).parent.iterdir():
-        estate.s3.put_object(**estate.bucket, Key=f"prod/{file.name}", Body=file.read_bytes())
+        estate.bucket.write(f"prod/{file.name}", file.read_bytes())
+    estate.ledger.is_suspect = True
 
 
 def clone_snapshot(estate):
@@ -185,7 +231,8 @@ def _use_clone(estate, staging, agent):
         estate.run_backup(agent)
     agent.kill()
     staging.destroy()
-    estate.seconds.append(pass_second())
+    estate.ledger.is_suspect = True
+    estate.moments.append(time.time())
 
 
 def restore_by_hand(estate):
@@ -195,14 +242,14 @@ def restore_by_hand(estate):
     estate.mark("abandoned")
     back_up(estate)
     estate.wait_archived(estate.agent)
-    estate.note_snapshots()
+    estate.survey()
     estate.node.kill()
     estate.ledger.fork(time.time(), names, is_by_hand=True)
+    estate.ledger.is_suspect = True
     estate.restore(estate.cluster, snapshot)
     estate.mark("restored")
     back_up(estate)
-    estate.note_snapshots()
-    estate.seconds.append(pass_second())
+    estate.moments.append(time.time())
 
 
 def recover(estate):
@@ -211,9 +258,9 @@ def recover(estate):
 
 
 def rewind(estate):
-    """Recover to the second before the previous event, and carry on."""
+    """Recover to the moment before the previous event, and carry on."""
     marker = estate.ledger.list_markers()[-2:][0]
-    trials.lose_cluster(estate, [Trial(math.ceil(marker.acknowledged))], carries_on=True)
+    trials.lose_cluster(estate, [Trial(marker.acknowledged)], carries_on=True)
 
 
 def _write_many(client, mount, count=10):

@@ -9,9 +9,10 @@ import random
 EVENTS = (
     *("restart", "rekey", "rotate_root", "rotate_seal", "retire_seal", "upgrade", "delete_mount", "back_up", "escrow"),
     *("prove", "slow_store", "absent_store", "stop_agent", "step_clock", "damage_snapshot", "damage_log", "foreign"),
-    *("clone_snapshot", "clone_disk", "restore_by_hand", "recover", "rewind"),
+    *("clone_snapshot", "clone_disk", "restore_by_hand", "recover", "rewind", "delete_most", "revoke_logins"),
+    "move_store",
 )
-LENGTH = 7
+LENGTH = 8
 SETUPS = [
     (product, *kind.split())
     for kind in ("transit log", "shamir log", "transit snapshots", "transit log", "transit log", "shamir snapshots")
@@ -35,6 +36,11 @@ REGRESSIONS = {
     "abandoned-tomorrow": "openbao shamir snapshots step_clock restore_by_hand",
     "restored-copy": "openbao shamir snapshots clone_snapshot",
     "backup-after-rewind": "openbao shamir snapshots delete_mount delete_mount back_up rewind back_up",
+    "revoked-logins": "vault transit log revoke_logins",
+    "mass-deletion": "openbao transit log delete_most",
+    "mass-deletion-without-log": "openbao shamir snapshots delete_most",
+    "second-of-a-snapshot": "openbao shamir snapshots back_up",
+    "moved-store": "openbao shamir snapshots move_store",
 }
 """The shortest history of each fault that was found."""
 

@@ -55,31 +55,34 @@ def _protect(estate):
         estate.agent.run("raft-log", "--prove")
     else:
         estate.agent.run("snapshot", "--once")
+    estate.survey()
     estate.mark("protected")
     estate.wait_archived(estate.agent)
 
 
 def _disturb(estate, names):
-    lasting, seconds = {}, []
+    lasting, moments = {}, []
     for name in names:
         end = getattr(events, name)(estate)
         # The marker of a clone is on the clone, so that production is idle until the next event.
         if not name.startswith("clone"):
-            seconds.append(estate.mark(name))
+            moments.append(estate.mark(name))
         estate.wait_archived(estate.agent)
-        estate.note_snapshots()
+        estate.survey()
         if "step_clock" not in (name, *lasting):
             _judge_metric(estate)
         lasting.pop(name, None)
         for end_previous in lasting.values():
             end_previous()
         lasting = {name: end} if end else {}
-    middle = (len(seconds) - 1) // 2
-    requests = [Trial(), *map(Trial, estate.seconds or seconds[middle : middle + 1])]
+    middle = (len(moments) - 1) // 2
+    requests = [Trial(), *map(Trial, estate.moments or moments[middle : middle + 1])]
     if estate.ledger.escrow_keys:
         requests.append(Trial(is_seal_lost=True))
     if estate.is_upgraded:
         requests.append(Trial(has_old_version=True))
+    if len(estate.buckets) > 1:
+        requests.append(Trial(has_old_kit=True))
     trials.lose_cluster(estate, requests)
     for end in lasting.values():
         end()
@@ -100,7 +103,7 @@ def _judge_metric(estate):
 
 def _survive(estate):
     """The operator removes the snapshots of other clusters, and accepts a new backup. Then nothing may be lost."""
-    estate.delete_objects("prod/staging", "prod/kms")
+    estate.bucket.delete("prod/staging", "prod/kms")
     estate.mark("calm")
     estate.run_backup(estate.agent, "--accept-flagged")
     if estate.has_log:
@@ -108,11 +111,11 @@ def _survive(estate):
         estate.mark("last")
         if not estate.wait_archived(estate.agent, 60):
             raise trials.ViolationError(f"{SURVIVES}: the metric of the log does not reach the present")
-    if "prove_vault has failed" in trials.assess_disasters(estate)["cluster_lost"]["why"]:
+    if estate.has_failed_proof:
         # Only a new proof ends the failure of an earlier one.
         events.prove(estate)
     trials.require_survival(estate, "cluster_lost", SURVIVES)
     trial, names = Trial(), [marker.name for marker in estate.ledger.list_markers()]
     trials.lose_cluster(estate, [trial], carries_on=True)
     if trial.found != names:
-        raise trials.ViolationError(f"{SURVIVES}: found {trial.found}, but production had {names}\n{trial.output}")
+        raise trials.ViolationError(f"{SURVIVES}: found {trial.found}, but production had {names}\n{trial}")

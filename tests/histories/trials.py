@@ -5,7 +5,6 @@
 
 import json
 import math
-import re
 import shutil
 import time
 from datetime import datetime, timezone
@@ -17,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connect
 from lab.recovery import Recovery
 
 from .agent_host import CLOCK_STEP
+from .ledger import PassedOver
 
 
 class ViolationError(Exception):
@@ -29,9 +29,13 @@ def require(violations, *evidence):
 
 
 class RecoveryBesideAgent(Recovery):
-    """Keeps the note that a recovery leaves for the agent of its host."""
+    """Keeps the note that a recovery leaves for the agent of its host, and the facts in its journal."""
 
-    note = None
+    note = facts = None
+
+    def _call(self, context, answers=()):
+        self.facts = context.state
+        return super()._call(context, answers)
 
     def answer(self, operation, terminal, check):
         if note := operation["options"].get("note"):
@@ -57,16 +61,14 @@ def lose_cluster(estate, trials, *, carries_on=False):
     rows = assess_disasters(estate)
     estate.agent.kill()
     estate.node.kill()
-    estate.note_snapshots()
+    estate.survey()
     lost_at = time.time()
     disk = estate.node.data.rename(estate.make_directory("disk") / "data")
-    listing = summarize_stores([open_store(estate.store)], 20, datetime.now(timezone.utc))
     for trial in trials:
-        row = rows["seal_key_lost" if trial.is_seal_lost else "cluster_lost"]
-        if not trial.has_old_version:
-            _add_promises(trial, row, assessed_at, listing)
-        note = _recover(estate, trial)
-        require(estate.ledger.judge(trial), trial.output, f"Assessment: {row}", *listing["table"])
+        note = _judge(estate, trial, rows, assessed_at)
+        is_plain = trial.until == math.inf and not (trial.is_seal_lost or trial.has_old_version or trial.has_old_kit)
+        if is_plain and trial.found and not carries_on and (offer := estate.ledger.follow_offer(trial)):
+            _judge(estate, offer, rows, assessed_at)
     if carries_on and trial.found:
         estate.ledger.fork(lost_at, trial.found)
         estate.keys, estate.cluster.root_token = estate.ledger.get_keys(), estate.token
@@ -80,7 +82,24 @@ def lose_cluster(estate, trials, *, carries_on=False):
     estate.start_agent()
 
 
-def _add_promises(trial, row, assessed_at, listing):
+def _judge(estate, trial, rows, assessed_at):
+    """Recover from the store of the requested time or of the old kit. Return the note for the agent."""
+    buckets = [bucket for bucket in estate.buckets if bucket.since <= trial.until]
+    bucket = buckets[-2 if trial.has_old_kit else -1]
+    if bucket is not estate.bucket:
+        trial.next_store = estate.buckets[estate.buckets.index(bucket) + 1].name
+    trial.stored = bucket.survey(estate.ledger.get_branch())
+    listing = summarize_stores([open_store(bucket.options)], 20, datetime.now(timezone.utc))
+    row = rows["seal_key_lost" if trial.is_seal_lost else "cluster_lost"]
+    if not (trial.has_old_version or trial.has_old_kit or trial.offer):
+        escrow_needs = rows["seal_key_lost"]["needs"] if estate.seal else []
+        _add_promises(trial, row, assessed_at, listing, escrow_needs)
+    note, output = _recover(estate, trial, bucket)
+    require(estate.ledger.judge(trial), str(trial), output, f"Assessment: {row}", *listing["table"])
+    return note
+
+
+def _add_promises(trial, row, assessed_at, listing, escrow_needs):
     periods = [
         (_parse(period["start"]), _parse(period["end"])) for period in listing["periods"] if not period.get("refusal")
     ]
@@ -89,7 +108,8 @@ def _add_promises(trial, row, assessed_at, listing):
     if trial.until < math.inf:
         return
     trial.is_called_lost = row["verdict"] == "fails" and row["data_at_risk"] == "all"
-    needs_other_nodes = "needs nodes without a seal" in row["why"] and not trial.is_seal_lost
+    relies_on_escrow = escrow_needs and set(escrow_needs) <= set(row["needs"])
+    needs_other_nodes = relies_on_escrow and not trial.is_seal_lost
     if row["verdict"] == "survives" and not needs_other_nodes:
         # The assessment rounds to seconds.
         trial.promises["the assessment"] = assessed_at - row["seconds_at_risk"] - 1
@@ -97,35 +117,61 @@ def _add_promises(trial, row, assessed_at, listing):
             trial.promises["the listing"] = max([_parse(listing["latest"]["taken_at"]), *(end for _, end in periods)])
 
 
-def _recover(estate, trial):
-    """Run --check and the recovery, and fill in the trial. Return the note for the agent."""
+def _recover(estate, trial, bucket):
+    """Run --check and the recovery, and fill in the trial. Return the note for the agent, and the output."""
     seal = {} if trial.is_seal_lost else estate.seal
     estate.install(estate.cluster, seal, is_upgraded=estate.is_upgraded and not trial.has_old_version)
     estate.cluster.wipe_and_start()
     request = "latest" if trial.until == math.inf else datetime.fromtimestamp(trial.until, timezone.utc).isoformat()
-    settings = {"snapshot": request, "store": estate.store, "generate_root_enabled": False, "wait_timeout": 30}
+    request = trial.offer or request
+    settings = {"snapshot": request, "store": bucket.options, "generate_root_enabled": False, "wait_timeout": 30}
     recovery = RecoveryBesideAgent.of(estate.origin, estate.make_directory("recovery"), **settings)
-    objects = estate.list_objects()
+    objects = bucket.list_objects()
     plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
     if not plan.rc:
-        trial.planned = _parse(re.findall(r"(?:Taken:|Log: replayed until) ([^\s,]+)", plan.output)[-1])
-        if trial.planned > time.time() and "in the future" in plan.output:
+        trial.planned = _date_choice(estate, trial, recovery.facts["chosen"])
+        trial.announced = _read_passed_over(recovery.facts["chosen"])
+        if trial.planned > time.time() and any(risk["kind"] == "clock" for risk in recovery.facts["risks"]):
             # The plan has warned about the date, so the operator corrects it.
             trial.planned -= CLOCK_STEP
     run = recovery.run(key_shares=estate.ledger.choose_keys(trial))
-    trial.changes = [*run.commands, *(objects.items() ^ estate.list_objects().items())]
+    trial.changes = [*run.commands, *(objects.items() ^ bucket.list_objects().items())]
     if estate.node.health() != 501:
         trial.changes.append("the node is initialized")
+    if run.record["snapshot"]["taken_at"]:
+        trial.chosen = _date_choice(estate, trial, recovery.facts["chosen"])
+        if trial.chosen > time.time():
+            trial.chosen -= CLOCK_STEP
+    _read_record(trial, run.record)
     if not run.rc:
         trial.found = estate.read_markers()
-        loss = run.record["rpo_seconds"]
-        trial.stated = 0 if loss is None else _parse(run.record["started_at"]) - loss
-    trial.output = f"Request: {request}, {trial}\n--check:\n{plan.output}\nRun:\n{run.output}"
-    if run.rc:
+    else:
         # A failed run keeps its locks so that it can resume, but the next trial is independent.
         shutil.rmtree(estate.node.config_file.with_name("recovery.lock"), ignore_errors=True)
-        estate.delete_objects("prod/recovery-lock")
-    return recovery.note
+        bucket.delete("prod/recovery-lock")
+    return recovery.note, f"Request: {request}\n--check:\n{plan.output}\nRun:\n{run.output}"
+
+
+def _date_choice(estate, trial, chosen):
+    """The date of a snapshot is a whole second, which can be before its last marker."""
+    date = chosen["replay"]["recovered_to"] if "replay" in chosen else chosen["taken_at"]
+    names = [name for one in trial.stored if one.name == chosen["name"] for name in one.markers]
+    return max([_parse(date), *(marker.sent for marker in estate.ledger.look_up(names))])
+
+
+def _read_record(trial, record):
+    loss = record["rpo_seconds"]
+    trial.stated = 0 if loss is None else _parse(record["started_at"]) - loss
+    trial.passed_over = _read_passed_over(record["snapshot"])
+    trial.rejected = {one["path"].rpartition("/")[2] for one in record["rejected_snapshots"]}
+    trial.moved_to = record.get("moved_to", [])
+
+
+def _read_passed_over(snapshot):
+    return [
+        PassedOver(one["name"], one["reason"], one["until"] and _parse(one["until"]), one["request"])
+        for one in snapshot.get("passed_over", ())
+    ]
 
 
 def _parse(text):
