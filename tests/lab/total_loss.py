@@ -242,7 +242,7 @@ class World:
         """Run a shell script as root, and return its output. Raises LabError."""
         return self._network.run(host.name, "sh", "-ec", script, "sh", *arguments)
 
-    def ask(self, host, path, body=None, *, verify=True):
+    def ask(self, host, path, body=None, *, verify=True, method=None):
         """Send a request with the root token. Return the fields and the `status` of the answer, or the `error`.
 
         With `verify`, the client trusts only `ca_file`.
@@ -250,10 +250,11 @@ class World:
         context = ssl.create_default_context(cafile=self.ca_file)
         if not verify:
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        method = method or ("PUT" if body else "GET")
         headers = {"X-Vault-Token": self.token}
         try:
             with closing(http.client.HTTPSConnection(host.address, 8200, timeout=120, context=context)) as connection:
-                connection.request("PUT" if body else "GET", f"/v1/{path}", body and json.dumps(body), headers)
+                connection.request(method, f"/v1/{path}", body and json.dumps(body), headers)
                 response = connection.getresponse()
                 answer = json.loads(response.read() or "{}")
         except OSError as error:

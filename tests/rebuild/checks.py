@@ -8,6 +8,7 @@ import gzip
 import re
 import time
 from contextlib import contextmanager, suppress
+from types import SimpleNamespace
 
 import yaml
 from ansible.parsing.vault import VaultLib, VaultSecret
@@ -18,6 +19,7 @@ from lab.total_loss import BESIDE_KIT
 from lab.writer import MOUNT, Writer
 
 RPO = 10
+_LARGE_MOUNT_KEYS = 400
 
 _LIST_FILES = """
 find /etc /opt /srv /usr/local /usr/lib/systemd/system -printf '%p %u %m %T@\\n'
@@ -70,6 +72,40 @@ def write_after_last_snapshot(world, secret):
     assert world.list_snapshots() == snapshots
 
 
+def remove_mount_under_writer(world):
+    """Remove most keys of a single node. Return the writer, and the times between which the mount was full."""
+    (host,) = world.hosts
+    world.write("sys/mounts/unused", type="kv")
+    for number in range(_LARGE_MOUNT_KEYS):
+        world.write(f"unused/{number}", value="unused")
+    filled_at = time.time()
+    back_up(world)
+    with _create_writer(world) as writer:
+        writer.wait_accepted([host.name])
+        assert world.ask(host, "sys/mounts/unused", method="DELETE")["status"] == 204
+        removed_at = time.time()
+        writer.wait_accepted([host.name])
+        # The backup stores a flagged snapshot, and fails.
+        world.run(host, "! systemctl start custodes-snapshot")
+        writer.wait_accepted([host.name])
+        last = writer.writes[-1].key
+        wait_for("the log has a write after that snapshot", lambda: last in list_stored_writes(world, writer))
+    return SimpleNamespace(writer=writer, filled_at=filled_at, removed_at=removed_at)
+
+
+def _create_writer(world):
+    if f"{MOUNT}/" not in world.ask(world.hosts[0], "sys/mounts"):
+        world.write(f"sys/mounts/{MOUNT}", type="kv")
+    return Writer({host.name: host.address for host in world.hosts}, str(world.ca_file), world.token)
+
+
+def list_stored_writes(world, writer, suffix=""):
+    """Return the writer's keys in the objects with this suffix. The server encrypts only the values."""
+    pattern = re.compile(writer.prefix.removeprefix(MOUNT).encode() + rb"/([\w.-]+)")
+    contents = [content for key, content in world.read_objects().items() if key.endswith(suffix)]
+    return {key.decode() for content in contents for key in pattern.findall(next(_decode(content)))}
+
+
 def read_log_keys(world):
     return {world.run(host, "cat /etc/custodes/credentials/store-*-log-key").strip() for host in world.hosts}
 
@@ -108,8 +144,7 @@ def losing_no_write(world, lost):
     living = [host for host in world.hosts if host != lost]
     script = f"systemctl show --property=InvocationID {world.layout.SERVICE}; cksum {world.layout.CONFIG}"
     before = [world.run(host, script) for host in living]
-    world.write(f"sys/mounts/{MOUNT}", type="kv")
-    with Writer({host.name: host.address for host in world.hosts}, str(world.ca_file), world.token) as writer:
+    with _create_writer(world) as writer:
         writer.wait_accepted([lost.name])
         yield
         writer.wait_accepted(host.name for host in living)

@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Each file tells one story. A fixture is a stage of it, and the tests of a stage come before those of the next."""
 
+import time
 from types import SimpleNamespace
 
 import pytest
@@ -22,6 +23,7 @@ def lost(world, protected):
 
     before = SimpleNamespace(output=protected.output, hosts=list(world.hosts), servers=describe_servers(world))
     world.lose()
+    before.at = time.time()
     before.snapshots = world.list_snapshots()
     world.blank(3)
     return before

@@ -4,7 +4,9 @@
 """OpenBao with a Shamir seal and its own PKI moves from one host to three, and then to one. It archives its log."""
 
 import json
+import re
 import shlex
+from datetime import datetime
 from types import SimpleNamespace
 
 import pytest
@@ -16,6 +18,7 @@ from lab.sites import KIT_PASSWORD, check
 from lab.total_loss import RECOVER, REPLACE, start_world
 from rebuild import checks
 
+_CHOICE = "Type newer or older"
 _WAIT_FOR_USER = f"timeout 5 sh -c 'until grep ^{handmade.USER}: /etc/passwd; do sleep 0.1; done' || true"
 
 
@@ -49,6 +52,17 @@ def test_the_confined_agent_measures_the_disk_of_the_server(world, protected):
     assert float(line.split()[-1]) > 0
 
 
+@pytest.fixture(scope="module")
+def removal(world, protected):
+    return checks.remove_mount_under_writer(world)
+
+
+@pytest.fixture(scope="module")
+def lost(removal, lost):
+    """The loss follows the removal of a mount."""
+    return lost
+
+
 def test_protection_leaks_no_secret(world, lost):
     assert checks.find_leaks(world, lost.output) == []
     assert handmade.PLUGIN_TEXT.encode() not in world.read_objects().values()
@@ -71,11 +85,14 @@ def test_check_mode_lists_the_installation_and_changes_nothing(world, lost):
 
 
 @pytest.fixture(scope="module")
-def recovered(world, lost):
+def recovered(world, removal, lost):
     """Type the one command on a terminal, without any variable."""
     blank, late = checks.list_files(world), []
+    stored = checks.list_stored_writes(world, removal.writer)
+    only_in_log = stored - checks.list_stored_writes(world, removal.writer, ".snap")
     answers = {
         "Vault password": KIT_PASSWORD,
+        _CHOICE: "newer",
         "Type takeover": "takeover",
         "token that may sign": world.pki_token,
         "key shares": " ".join(world.shares),
@@ -88,7 +105,14 @@ def recovered(world, lost):
 
     command = shlex.join(["ansible-playbook", *RECOVER])
     typed = check(type_command(command, world.kit, world.environment, answers, before_answer=note_if_late))
-    return SimpleNamespace(output=typed.output, asked=typed.asked, expected=list(answers), late=late)
+    return SimpleNamespace(
+        output=typed.output,
+        asked=typed.asked,
+        expected=list(answers),
+        late=late,
+        stored=stored,
+        only_in_log=only_in_log,
+    )
 
 
 def test_each_question_comes_once_and_before_the_first_change(recovered):
@@ -100,8 +124,20 @@ def test_three_voters_serve_a_client_that_trusts_only_the_old_ca(world, recovere
     checks.assert_serves(world, "first", verify=True)
 
 
-def test_a_write_after_the_last_snapshot_is_back(world, recovered):
-    checks.assert_serves(world, "archived", verify=True)
+def test_the_states_before_and_after_a_removed_mount_are_offered(removal, lost, recovered):
+    shown = recovered.output.partition(_CHOICE)[0]
+    dates = re.findall(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d", shown)
+    times = [datetime.fromisoformat(f"{date}Z").timestamp() for date in dates]
+    assert any(removal.filled_at < time <= removal.removed_at for time in times), shown
+    assert any(removal.removed_at < time <= lost.at for time in times), shown
+    assert recovered.asked.index(_CHOICE) < recovered.asked.index("Type takeover")
+
+
+def test_the_newer_state_has_every_stored_write(world, removal, recovered):
+    keys = world.ask(world.hosts[0], f"{removal.writer.prefix}?list=true")["keys"]
+    assert set(keys) == recovered.stored
+    assert recovered.only_in_log
+    assert world.ask(world.hosts[0], "unused/0")["status"] == 404
 
 
 def test_the_new_hosts_get_the_same_log_key_and_nothing_shows_it(world, protected, recovered):
