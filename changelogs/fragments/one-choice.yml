@@ -4,6 +4,7 @@ minor_changes:
     terminal. Without a terminal, it restores the older state, and its result begins with the command for the newer one.
   - vault_snapshot_fetch, vault_raft_snapshot_find - return ``passed_over``, the newer states that were not chosen, with the
     reason. The recovery record has the same list.
+  - recover_vault - asks for ``vault_recovery_target_token`` on a terminal, if the cluster to replace needs it.
 bugfixes:
   - A request for a time within the second of a snapshot no longer skips that snapshot, or gets writes from after that time.
   - assess_vault - the writes after a mass deletion in the archived log count as at risk, because a recovery stops before it.

@@ -131,7 +131,7 @@ restore_test:
   sample: {result: passed, tested_at: "2026-11-24T04:00:00+00:00", seconds: 14, problem: ""}
 passed_over:
   description: States that have, or may have, newer writes than the chosen one, with the reason. The fields are in
-    C(docs/reference/recovery-record.md).
+    C(docs/reference/passed-over.md).
   returned: when there are any
   type: list
   elements: dict

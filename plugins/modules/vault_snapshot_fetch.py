@@ -185,7 +185,7 @@ log_notes:
   sample: ["The log in /var/backups/vault was not authenticated."]
 passed_over:
   description: States that have, or may have, newer writes than the chosen one, with the reason. The fields are in
-    C(docs/reference/recovery-record.md).
+    C(docs/reference/passed-over.md).
   returned: when there are any
   type: list
   elements: dict

@@ -147,8 +147,8 @@ class SecretsError(CustodesError):
 class SnapshotError(CustodesError):
     """A snapshot cannot be used. The message includes its name, the reason and the next step."""
 
-    rejected: tuple[dict[str, str], ...] = ()
-    """The copies that a failed choice has rejected, with ``name``, ``store`` and ``problem``."""
+    skipped: Mapping[str, object] = {}
+    """For a failed choice, the fields ``rejected`` and ``passed_over`` of a chosen snapshot."""
 
 
 class SnapshotCorruptError(SnapshotError):

@@ -22,7 +22,7 @@ CANDIDATES = 3
 
 
 class Reason(Enum):
-    """Why a state is passed over. The values are public: see docs/reference/recovery-record.md."""
+    """Why a state is passed over. The values are public: see docs/reference/passed-over.md."""
 
     NOT_REQUESTED = "not_requested"
     OTHER_SEAL = "other_seal"

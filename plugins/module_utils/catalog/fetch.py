@@ -97,7 +97,7 @@ def _make_not_found(search: Search, inventory: Inventory, searched: Sequence[Sto
     rejected += list_ignored(searched)
     message = describe_not_found(search.request.text, inventory.copies, rejected, inventory.unreachable)
     error = SnapshotError(" ".join([message, *inventory.notes]))
-    error.rejected = tuple(rejected[:_MAX_REJECTED])
+    error.skipped = {"rejected": rejected[:_MAX_REJECTED]}
     return error
 
 
@@ -181,8 +181,8 @@ class FetchResult:
         self.timeline = add_obstacle(self.timeline, state)
 
     def refuse(self, error: SnapshotError) -> SnapshotError:
-        """Return the error that refuses this state, with the copies that were rejected before it."""
-        error.rejected = tuple(self.rejected)
+        """Return the error that refuses this state, with the copies and the states that were skipped for it."""
+        error.skipped = {"rejected": self.rejected, "passed_over": passed_over.record(self.choice.passed_over)}
         return error
 
     def describe_skipped(self) -> list[str]:
@@ -253,7 +253,7 @@ def fetch(
         candidates: maximum number of snapshots to try. Each may have copies in several stores. A snapshot that is
             requested by name is the only candidate.
         now: current time on this host.
-        check: write no file, and read the snapshot only if its manifest has no passport.
+        check: write no file, and read the snapshot only if its manifest has no passport, or its store has a log.
         seal_type: consider only snapshots whose manifest has this seal type.
 
     Raises:
@@ -503,7 +503,9 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
                 _check_index(manifest, info)
                 fetched.info = info
                 fetched.changed = manifest is not None and read_manifest(path) != manifest
-    if check and fetched.info is None and not (manifest or {}).get("passport"):
+    # The replay of a log would find a damaged snapshot only after the choice.
+    needs_content = getattr(fetched.copy.store, "log_key", None) or not (manifest or {}).get("passport")
+    if check and fetched.info is None and needs_content:
         fetched.info = _verify_remote(fetched)
         _check_manifest(manifest, fetched.info)
     if check or not fetched.changed:

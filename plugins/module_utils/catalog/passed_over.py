@@ -62,7 +62,7 @@ def list_offered(snapshot: Mapping[str, Any]) -> list[PassedOver]:
 
 def name_state(state: PassedOver) -> str:
     """Return the name, the store and the time of a state."""
-    subject = "the archived log" if state["is_log"] else state["name"] or "any newer snapshot"
+    subject = "the rest of the archived log" if state["is_log"] else state["name"] or "any newer snapshot"
     until = f" (writes until {format_time(parse_time(state['until']))})" if state["until"] else ""
     return f"{subject} in {state['store']}{until}"
 

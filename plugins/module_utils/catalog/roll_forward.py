@@ -82,8 +82,6 @@ def roll_forward(found: FetchResult, stores: Sequence[Store], goal: Goal) -> Fet
             result = reused or _use_best(
                 found, list_offers(found, stores, request.until, now, findings), goal, findings
             )
-    if request.time:
-        _refuse_other_history(found, result)
     if request.time and result.replay and request.until - result.moment.timestamp() >= 1:
         note = f"The usable log ends at {result.replay['recovered_to']}, before the requested time."
         if request.until > now:
@@ -92,6 +90,8 @@ def roll_forward(found: FetchResult, stores: Sequence[Store], goal: Goal) -> Fet
     result.log_notes = [escape_line(note[:2000]) for note in dict.fromkeys(findings.notes)]
     result.warnings = [*result.warnings, *result.log_notes]
     _extend_timeline(result, findings.obstacles)
+    if request.time:
+        _refuse_other_history(found, result)
     _add_remainders(result, stores, goal, now)
     return result
 
@@ -133,12 +133,12 @@ def _get_reach(found: FetchResult) -> Reach:
 def _refuse_other_history(found: FetchResult, result: FetchResult) -> None:
     request = found.request
     if other := find_unreached(list_flagged(found), _get_reach(result), request.until, has_log=bool(result.replay)):
-        error = SnapshotError(
+        problem = (
             f"Cannot choose the state at {request.text}: the flagged snapshot {other.name} is from before that time, "
             f"and {result.title} does not lead to it. The cluster was not changed. Request the flagged snapshot by "
             f"name, or the time {format_exact_time(result.moment.timestamp())} for the earlier history."
         )
-        raise found.refuse(error)
+        raise result.refuse(SnapshotError(" ".join([problem, *result.log_notes])))
 
 
 @contextmanager
@@ -295,7 +295,10 @@ def _replay(base: FetchResult, offer: Offer, dest: Path, goal: Goal, findings: F
             opened = rest._replace(time=reach.time, raft_index=reach.raft_index)
             findings.reject(opened, Reason.MASS_DELETION, deletion, log_remainders.spell_request(opened), lead=lead)
         if problem:
-            findings.reject(State(rest.name, rest.store, is_log=True), Reason.LOG_UNUSABLE, problem, lead=lead)
+            archived_until = offer.reading.archived_until
+            is_dated = archived_until > max(end, base.moment.timestamp())
+            unusable = State(rest.name, rest.store, archived_until if is_dated else 0, is_log=True)
+            findings.reject(unusable, Reason.LOG_UNUSABLE, problem, lead=lead)
     if not facts["authenticated"]:
         findings.notes.append(f"The log in {offer.store} was not authenticated.")
     result = _describe(base, path, info, manifest, facts)

@@ -69,6 +69,7 @@ def replay(
 def _run(machine: Machine, entries: Iterable[Entry], watch: DeletionWatch) -> tuple[Position, Stop, str]:
     for changes in machine.run(entries):
         if loss := watch.add(machine.position, changes):
-            reason = f"A mass deletion follows: at {format_time(machine.position.time)}, the cluster had {loss}."
+            when = format_time(machine.position.time)
+            reason = f"The log has a mass deletion. During it, at {when}, the cluster had {loss}."
             return watch.find_beginning(), Stop.MASS_DELETION, reason
     return machine.position, machine.stop, machine.reason

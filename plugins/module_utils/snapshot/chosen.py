@@ -43,7 +43,7 @@ class Replay(TypedDict):
 
 
 class PassedOver(TypedDict):
-    """A state that has, or may have, newer writes than the chosen one. See docs/reference/recovery-record.md."""
+    """A state that has, or may have, newer writes than the chosen one. See docs/reference/passed-over.md."""
 
     name: str
     store: str

@@ -59,7 +59,7 @@ __vault_recovery_variables:
   has_takeover_keys: "{{ __vault_takeover_keys is defined }}"
   takeover_result: "{{ __vault_takeover_result | default({}) }}"
   inventories: "{{ ansible_inventory_sources | default([]) }}"
-  is_in_kit: "{{ vault_kit_url is defined }}"
+  is_in_kit: "{{ 'vault_kit_url' in hostvars['localhost'] }}"
   typed: "{{ __vault_recovery_interview.answers | default({}) }}"
   versions:
     ansible: "{{ ansible_version.full }}"

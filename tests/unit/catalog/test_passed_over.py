@@ -121,6 +121,12 @@ def test_a_damaged_snapshot_is_passed_over_until_the_log_includes_it(cluster):
     assert (list_passed(found), len(found.describe_skipped())) == ([], 1)
 
 
+def test_check_mode_does_not_plan_a_damaged_snapshot_that_it_has_read(cluster):
+    (cluster.path / cluster.back_up()).write_bytes(b"damaged")
+    cluster.ship()
+    assert cluster.fetch(check=True).info == cluster.fetch().info
+
+
 def test_a_log_that_has_lost_its_snapshot_is_named(cluster):
     cluster.apply(cluster.put("logical/b/gap"))
     cluster.chain = None
@@ -133,7 +139,9 @@ def test_a_log_that_has_lost_its_snapshot_is_named(cluster):
 
 def test_a_missing_segment_and_a_missing_key_are_named(cluster):
     cluster.get_segment(102).unlink()
-    assert list_reasons(cluster.fetch()) == ["log_unusable"]
+    assert [(one["reason"], one["until"]) for one in list_passed(cluster.fetch())] == [
+        ("log_unusable", cluster.times[2])
+    ]
     cluster.store.log_key = None
     assert list_reasons(cluster.fetch()) == ["log_unauthenticated"]
 

@@ -92,10 +92,17 @@ def test_a_run_that_has_changed_nothing_asks_again(recover):
 @pytest.mark.parametrize("cluster", [False], indirect=True)
 def test_damage_never_turns_the_answer_into_the_older_state(recover, cluster):
     (cluster.path / cluster.flagged[1]).write_bytes(b"damaged")
-    assert recover("newer")[0].state["chosen"]["name"] == cluster.flagged[0]
+    chosen = recover("newer")[0].state["chosen"]
+    assert (chosen["name"], [one["reason"] for one in chosen["passed_over"]]) == (cluster.flagged[0], ["damaged"])
     (cluster.path / cluster.flagged[0]).write_bytes(b"damaged")
     (cluster.path.parent / "downloads" / cluster.flagged[0]).unlink()
     assert recover("newer")[0].outcome["failed"]
+
+
+@pytest.mark.parametrize("cluster", [True], indirect=True)
+def test_the_answer_does_not_exclude_a_log_whose_key_is_missing(recover, cluster):
+    context, _has_asked = recover("newer", store={"type": "filesystem", "path": str(cluster.path)})
+    assert [one["reason"] for one in context.state["chosen"]["passed_over"]] == ["log_unauthenticated"]
 
 
 def test_the_result_begins_with_a_command_that_restores_the_newer_state_on_the_same_nodes(recover, cluster):

@@ -31,7 +31,7 @@ from . import manifest_defaults
 from .facts import State
 from .journal import Journal, check_lock
 from .run import Run
-from .settings import PKI_TOKEN, Settings
+from .settings import PKI_TOKEN, TARGET_TOKEN, Settings
 
 _Value = TypeVar("_Value")
 _SECRET_OPTIONS = (
@@ -92,7 +92,9 @@ class Context:
     check_cronjob: Callable[[], tuple[bool | None, str]] | None = None
 
     def use_facts(self) -> None:
-        """Replace the settings that this recovery has outdated: the CA of the nodes, and the snapshot."""
+        """Replace the settings that this recovery has outdated: the CA of the nodes, their token, and the snapshot."""
+        if typed := self.settings.typed.get(TARGET_TOKEN):
+            self.settings = replace(self.settings, target_token=clean_secret(typed))
         ca_file = self.state.get("rebuild", {}).get("ca_file")
         if ca_file is not None:
             self.settings = replace(self.settings, ca_cert=ca_file and str(self.directory / ca_file))
@@ -272,7 +274,9 @@ def hide_secrets(settings: Settings, message: str) -> str:
     sources = (settings.auth, *settings.previous_auth, *settings.stores, *settings.escrow_stores)
     nested = [options.get(name) for options in sources for name in _SECRET_OPTIONS]
     secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
-    secrets += list_values([settings.pki_token, settings.typed.get(PKI_TOKEN) or ""])
+    secrets += list_values(
+        [settings.pki_token, *(settings.typed.get(name) or "" for name in (PKI_TOKEN, TARGET_TOKEN))]
+    )
     secrets += list_values([settings.typed_token or "", settings.typed_login or ""])
     secrets += list_values([*map(clean_secret, secrets)])
     masked = mask_values(_make_redactor(settings).text(message), [*secrets, *map(escape_message, secrets)])

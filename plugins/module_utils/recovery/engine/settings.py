@@ -27,6 +27,7 @@ AUTH_OPTIONS = (
     *("aws_secret_key", "aws_security_token", "aws_iam_server_id", "region", "namespace"),
 )
 
+TARGET_TOKEN = "target_token"  # noqa: S105 - the name of a question
 PKI_TOKEN = "signer"  # noqa: S105 - the name of a question
 
 

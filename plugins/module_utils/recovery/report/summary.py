@@ -18,8 +18,12 @@ from .record import COMMAND_STEP, RECOVERED, RecoveryRecord, Step
 
 BEGIN_RESTORE = "Begin the restore"
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
-_NEWER_ADVICE = (
-    "This command restores it, and discards the writes since this recovery. Put this run's other options before its -e:"
+_BEFORE_COMMAND = (
+    "This command restores it, and discards the writes since this recovery. Put other options before its -e:"
+)
+_AFTER_COMMAND = (
+    "With OpenBao and Vault 2, it asks for a token that may force a restore (vault_recovery_target_token). Without "
+    "such a token, recover onto blank hosts with the same vault_recovery_snapshot."
 )
 
 
@@ -202,7 +206,7 @@ def describe_left_behind(record: RecoveryRecord) -> list[str]:
         lines.append(f"NEWER DATA {certainty} LEFT BEHIND: {passed_over.name_state(newer)}.")
         lines.append(f"Reason: {newer['detail'].rstrip('.')}.")
         if command := record.get("newer_command"):
-            lines += [_NEWER_ADVICE, f"  {command}"]
+            lines += [_BEFORE_COMMAND, f"  {command}", _AFTER_COMMAND]
         lines += passed_over.describe([one for one in states if one["reason"] != newer["reason"]])
     return [*lines, *record.get("kit_warnings", ())]
 
@@ -220,6 +224,8 @@ def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
     caveat = ", ACTION REQUIRED" if actions else ", not fully checked" if record["postcheck"]["unchecked"] else ""
     if lacks_newer_data(record):
         caveat = f" WITHOUT THE NEWEST DATA{caveat}"
+    elif passed_over.list_left_behind(snapshot):
+        caveat = f", BUT NEWER DATA MAY EXIST{caveat}"
     status = record["status"] + (caveat if record["status"] == RECOVERED else "")
     rows = [("Status", status + (f": {record['problem']}" if record["problem"] else ""))]
     if "failover" in record and record["status"] == RECOVERED:

@@ -80,6 +80,8 @@ def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterat
         yield Step.DROP_LEASES
     if progress.lacks_login:
         yield Step.ASK_LOGIN
+    if progress.lacks_target_token:
+        yield Step.ASK_TARGET_TOKEN
     yield Step.PLAN
     if run.action == NOTHING:
         return

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from ...base.errors import RecoveryError, SnapshotError
 from ...base.times import format_time, parse_time
 from ...catalog import passed_over
+from ...catalog.choice import Reason
 from ...snapshot.chosen import ChosenSnapshot, PassedOver, get_moment
 from ..common.newer_command import spell_request
 from ..engine.context import Context
@@ -41,7 +42,7 @@ def _compare(chosen: ChosenSnapshot, newer: PassedOver) -> list[str]:
     return [
         f"THE STORE HAS TWO STATES. Only you know which one is right. The newer one is in {newer['store']}.",
         f"  {_NEWER}: writes until {format_time(newer_until)}, from {newer_name}",
-        f"         It is not the default: {newer['detail'].rstrip('.')}.",
+        f"         Why it is not the default: {newer['detail'].rstrip('.')}.",
         f"  {_OLDER}: writes until {format_time(older_until)}, from {older_name}",
         f"         It lacks every write of the next {gap}.",
     ]
@@ -68,17 +69,20 @@ def apply_answer(choose: Callable[[Context], None], context: Context) -> None:
     older, problems = context.state["chosen"], []
     requests = dict.fromkeys(one["request"] for one in passed_over.list_offered(older))
     for request in list(requests)[: max(context.settings.snapshot_candidates, 1)]:
+        context.state["chosen"] = older
         context.state["picked"] = {older["request"]: request}
         try:
             choose(context)
         except SnapshotError as error:
-            problems.append(str(error))
+            problems.append(context.hide(error))
         else:
             # A failed replay falls back to its snapshot, which must not undo the operator's decision.
             if not passed_over.list_offered(context.state["chosen"]) and _is_newer(context.state["chosen"], older):
                 return
             problems.append(f"The archived log cannot be replayed until {request}.")
-        context.warn(problems[-1])
+        for state in older["passed_over"]:
+            if state["request"] == request:
+                state.update({"reason": Reason.DAMAGED.value, "detail": problems[-1], "request": ""})
     context.save({"picked": {}, "chosen": older})
     raise RecoveryError(
         f"Cannot restore the newer state. {' '.join(problems)} No data was changed. Run the playbook again, and "

@@ -11,7 +11,7 @@ import time
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from ...base.errors import CustodesError, RecoveryError, SnapshotError
 from ...base.redaction import hide_url
@@ -37,7 +37,8 @@ from ..common.address_check import check_addresses
 from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes, read_ca
 from ..engine.pod_locks import check_pods
-from ..engine.run import Operation
+from ..engine.run import Operation, Question
+from ..engine.settings import TARGET_TOKEN
 from ..report.record import CHOICE_STEP
 from . import newer_state
 from .host_steps import refuse_without_restart
@@ -65,8 +66,8 @@ def choose(context: Context) -> None:
     try:
         found = find_snapshot(context)
     except SnapshotError as error:
-        # The record of the failure lists them.
-        context.state["chosen"] = ChosenSnapshot(rejected=context.clean(list(error.rejected)))
+        # The record of the failure lists what was skipped.
+        context.state["chosen"] = cast("ChosenSnapshot", context.clean(dict(error.skipped)))
         raise
     for warning in passed_over.omit_described(found.warnings, found.to_dict()):
         context.warn(warning)
@@ -77,6 +78,7 @@ def choose(context: Context) -> None:
     manifest = chosen.get("manifest") or Manifest()
     progress.origin_urls = _list_origin_urls(context, manifest.get("node") or "")
     progress.lacks_login = _lacks_login(context)
+    progress.lacks_target_token = _lacks_target_token(context)
     context.record(
         CHOICE_STEP,
         {"chosen": chosen, "dynamic_canaries": settings.dynamic_canaries, "product": _read_product(context)},
@@ -141,6 +143,24 @@ def _lacks_login(context: Context) -> bool:
         is_allowed = generate_root.is_allowed(first) if node.http_status == 200 else None
         return bool(generate_root.refusal_reason([node.to_dict()], is_allowed, settings.generate_root_enabled))
     return False
+
+
+def _lacks_target_token(context: Context) -> bool:
+    """Return whether the operator has confirmed to replace a cluster that the key shares give no access to."""
+    settings, state = context.settings, context.state
+    has_own_cluster = state.get("temporary_cluster_id") or state.get("restore") == "done"
+    if not settings.confirm or settings.target_token or settings.drill or settings.failover_to or has_own_cluster:
+        return False
+    with suppress(CustodesError):
+        active = [node.url for node in read_cluster(context.pollers(context.nodes)).nodes if node.http_status == 200]
+        return any(generate_root.is_allowed(leader) is False for leader in context.pollers(active))
+    return False
+
+
+def ask_target_token(_context: Context) -> list[Question]:
+    """Return the question for vault_recovery_target_token."""
+    text = "Enter a token of the cluster to replace, which may take a snapshot and force a restore"
+    return [Question(name=TARGET_TOKEN, text=text, is_secret=True, choices=[])]
 
 
 def lock(context: Context) -> None:

@@ -65,6 +65,7 @@ class RestoreRun(Stored):
         controls: whether the playbook can stop and start every node on its own.
         asks_for_state: the store has a newer state than the default one, and nobody has decided between them.
         lacks_login: no login is set, and the nodes refuse to generate a root token from key shares.
+        lacks_target_token: the same is true for the cluster that the run replaces.
         is_half_initialized: the log of the first node shows that its initialization was interrupted.
         has_escrow: the nodes lack the snapshot's seal, and an escrow snapshot can take its place.
         lease_refusal: the error if the operator does not accept that leases are revoked. Empty without that question.
@@ -83,6 +84,7 @@ class RestoreRun(Stored):
     controls: bool = False
     asks_for_state: bool = False
     lacks_login: bool = False
+    lacks_target_token: bool = False
     is_half_initialized: bool = False
     has_escrow: bool = False
     plan: RestorePlan = field(default_factory=RestorePlan)

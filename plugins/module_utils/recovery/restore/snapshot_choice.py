@@ -16,7 +16,7 @@ from ...base.files import explain
 from ...base.module_options import empty_options
 from ...base.paths import make_directory
 from ...catalog import passed_over
-from ...catalog.choice import Reason, State
+from ...catalog.choice import BY_REQUEST, NEEDS_DECISION, Reason, State
 from ...catalog.clusters import is_same_line
 from ...catalog.escrows import list_escrows, locate_escrow
 from ...catalog.fetch import FetchResult, fetch, find
@@ -45,9 +45,21 @@ def find_snapshot(context: Context) -> FetchResult:
     if first:
         found.rejected, found.log_notes = first["rejected"], first.get("log_notes", [])
         found.timeline = [*passed_over.read(first), found.state]
+    elif picked:
+        _keep_obstacles(context.state["chosen"], found)
     elif context.settings.from_store and get_passport(found.to_dict())["seal_type"] not in ("", "shamir"):
         _pass_over_escrows(context, found)
     return found
+
+
+def _keep_obstacles(earlier: ChosenSnapshot, found: FetchResult) -> None:
+    """The operator who has chosen the newer state has not excluded the unusable ones after it."""
+    own = found.choice.passed_over
+    known = {(state.store, state.reason) for state in own}
+    unusable = [state for state in passed_over.read(earlier) if state.reason not in (*BY_REQUEST, *NEEDS_DECISION)]
+    later = [state for state in unusable if not state.time or state.time > found.state.time]
+    if kept := [state for state in later if (state.store, state.reason) not in known]:
+        found.timeline = [*kept, *(state for state in own if state.reason not in BY_REQUEST), found.state]
 
 
 def _pass_over_escrows(context: Context, found: FetchResult) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 
 from ..common import backup_steps, canary_steps, end_steps, prompts
-from ..engine.step import BaseStep, OnHosts, Prompt, Work
+from ..engine.step import BaseStep, Interview, OnHosts, Prompt, Work
 from . import (
     data_steps,
     escrow_steps,
@@ -62,6 +62,7 @@ class Step(BaseStep):
     COMBINE = Work(2, escrow_steps.combine)
     DROP_LEASES = Work(2, lease_steps.drop)
     ASK_LOGIN = Work(2, need=Prompt(lambda settings: settings.typed_login))
+    ASK_TARGET_TOKEN = Work(2, need=Interview(preflight_steps.ask_target_token))
     PLAN = Work(2, preflight_steps.plan)
     ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
     QUERY_ORIGIN = Work(
