@@ -138,7 +138,9 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "variations-sites": lambda: _sites("weekly and not vault"),
     "variations-sites-vault": lambda: _sites("weekly and not openbao"),
     "variations-molecule": lambda: _molecule("molecule-vault"),
-    "rebuild": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_openbao.py", "tests/rebuild/test_old_kit.py"]],
+    "rebuild": lambda: [
+        [*PYTEST, "--verbose", *(f"tests/rebuild/test_{name}.py" for name in ("openbao", "old_kit", "left_behind"))]
+    ],
     "rebuild-vault": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_vault.py", "tests/rebuild/test_packaged.py"]],
     "upgrade": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_upgrade.py"]],
     "controllers": lambda: [[*PYTEST, "--verbose", "tests/controllers"]],

@@ -39,6 +39,7 @@ REGRESSIONS = {
     "revoked-logins": "vault transit log revoke_logins",
     "mass-deletion": "openbao transit log delete_most",
     "mass-deletion-without-log": "openbao shamir snapshots delete_most",
+    "damage-after-deletion": "openbao transit log delete_most damage_log",
     "second-of-a-snapshot": "openbao shamir snapshots back_up",
     "moved-store": "openbao shamir snapshots move_store",
 }

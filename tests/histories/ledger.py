@@ -301,9 +301,14 @@ class Ledger:
                 yield f"{source} agrees with the run: it promises {moment:.3f}, but the run lacks {lost}"
 
     def _has_met_damage(self, trial):
-        """Damage explains a failure only if the record rejects the damaged snapshot, and no other one would do."""
+        """Damage explains a failure only if the record names the damaged object, and no other one would do."""
+        damaged = list(filter(trial.is_damaged, trial.passed_over))
         if trial.found is not None:
-            return any(map(trial.is_damaged, trial.passed_over))
+            return bool(damaged)
+        # Only the log leads a request for a time past a flagged snapshot.
+        needs_log = trial.until < math.inf and any(state.reason == "flagged" for state in trial.passed_over)
+        if needs_log and any(state.reason == "log_unusable" for state in damaged):
+            return True
         if not any(one.name in trial.rejected for one in trial.list_damaged(Kind.BACKUP)):
             return False
         needs_earlier_keys = trial.chosen is not None and trial.chosen < self.keys_changed_at
