@@ -376,6 +376,9 @@ class World:
 
 def copy_collection(directory):
     """Replace the directory with the collection of this checkout."""
+    if directory.is_symlink():
+        # It may lead to the checkout, whose pages would get the links of a kit.
+        directory.unlink()
     shutil.rmtree(directory, ignore_errors=True)
     for name, content in read_collection(ROOT).items():
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
