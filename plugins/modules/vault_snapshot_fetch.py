@@ -28,7 +28,7 @@ attributes:
     support: full
     details:
       - Chooses the snapshot by its manifest. Check mode downloads nothing, so it cannot detect an invalid copy.
-      - A replay of the Raft log is the exception. It uses a temporary directory.
+      - In a store with a C(log_key), it verifies the snapshot, and replays the Raft log in a temporary directory.
   diff_mode:
     support: none
   idempotent:
@@ -108,7 +108,7 @@ taken_at:
   type: str
   sample: "2026-11-23T02:00:00+00:00"
 verified:
-  description: Whether the file was verified. V(false) in check mode, unless the file already existed.
+  description: Whether the file was verified. V(false) in check mode, unless the module had to read the snapshot.
   returned: success
   type: bool
   sample: true

@@ -3,12 +3,15 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test the choice between a staged snapshot that is too old, and a store. Both sites are simulated."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover import progress, snapshot_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.decide import FAILOVER
 from unit.catalog.test_description import write_snapshot
+from unit.catalog.test_roll_forward import Cluster
 from unit.recovery.two_sites import STAGED, A, B, TwoSites
 
 ENCRYPTED = {"type": "filesystem", "path": "/backups", "age_recipients": ["age1recipient"]}
@@ -34,6 +37,20 @@ def test_a_newer_snapshot_in_vault_store_wins(sites, tmp_path):
     newer = write_snapshot(store, 2)
     _staged, chosen = choose(sites, store={"type": "filesystem", "path": str(store)}, has_default_store=True)
     assert chosen == newer.name
+
+
+def test_the_operator_can_choose_a_flagged_snapshot_in_vault_store(sites, tmp_path):
+    cluster = Cluster(tmp_path / "store")
+    cluster.back_up(named=False)
+    cluster.apply(cluster.put("logical/b/later"))
+    flagged = cluster.back_up(named=False, flagged="it has fewer keys")
+    sites.run("fence", lost=A, store={"type": "filesystem", "path": str(cluster.path)})
+    context = sites.context
+    snapshot_steps.choose(context)
+    context.run.done += ["fence", "choose"]
+    context.settings = replace(context.settings, typed={"state": "newer"})
+    FAILOVER.decide(context).perform(context)
+    assert context.state["chosen"]["name"] == flagged
 
 
 @pytest.mark.parametrize("store", INVALID)
