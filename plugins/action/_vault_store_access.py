@@ -16,13 +16,12 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import is_outside_store
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.staleness import check_staleness
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_access import VARIABLE, StoreAccess
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import is_url, parse_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import find_edition
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import warn_of_old_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 SPEC: dict[str, dict[str, Any]] = {
     "required": {"type": "bool", "default": True},
@@ -45,7 +44,7 @@ class ActionModule(Action):
         try:
             chosen = _choose(variables, args["snapshot"], args["required"])
             if args["checks_kit"]:
-                _warn_of_old_kit(chosen.get(_STORE) or _read_stores(variables, _STORE), task_vars or {})
+                warn_of_old_kit(task_vars or {}, chosen.get(_STORE) or _read_stores(variables, _STORE))
             return {"changed": False, "variables": chosen}
         except (AnsibleError, CustodesError, ValueError) as error:
             return {"changed": False, "variables": {}, "problem": str(error)}
@@ -67,12 +66,6 @@ def _choose(variables: Mapping[str, Any], snapshot: str, is_required: bool) -> d
         with suppress(AnsibleError, StoreError):
             chosen[name] = access.renew(_read_stores(variables, name))
     return {name: stores for name, stores in chosen.items() if stores != _read_stores(variables, name)}
-
-
-def _warn_of_old_kit(stores: list[dict[str, Any]], task_vars: Mapping[str, Any]) -> None:
-    found = check_staleness(stores, find_edition(task_vars))
-    for sentence in found.warnings + found.unchecked:
-        Display().warning(hide(sentence, {"stores": stores}, []))
 
 
 def _read_stores(variables: Mapping[str, Any], name: str) -> list[dict[str, Any]]:

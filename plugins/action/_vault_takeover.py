@@ -39,7 +39,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_obj
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition, read_former_records
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader, add_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -170,7 +170,8 @@ class ActionModule(Action):
             given = read_set(self._variables["hostvars"]["localhost"], ["vault_recovery_store"])
             used = read_stores(given.get("vault_recovery_store"))
             others = [store for store in stores if not store.find_in(used)]
-            staleness = check_staleness(used + others, read_edition(kit.path))
+            former = read_former_records(self._variables, used + others)
+            staleness = check_staleness(used + others, read_edition(kit.path), former)
             if staleness.is_old:
                 advice = advise_after_takeover(staleness, stores, archives_log=archives_log)
             written = kit.write(password, options)

@@ -20,18 +20,23 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.histo
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_proof, proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.questions import ask_for_token
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_agent_settings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import (
+    read_agent_settings,
+    warn_of_old_kit,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader, add_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
+    read_set,
     to_plain,
 )
 
@@ -91,6 +96,9 @@ class ActionModule(Action):
         reader = RunReader(self._templar, self._variables)
         try:
             given = reader.read_variables(options["nodes"])
+            if CurrentKit(self._templar, self._variables).is_inside:
+                of_kit = read_set(self._variables["hostvars"]["localhost"], ["vault_recovery_store"])
+                warn_of_old_kit(self._variables, list(map(dict, read_stores(of_kit.get("vault_recovery_store")))))
             run = ask_for_token(reader.read_run(options, given, check_mode=self._task.check_mode))
             token = run.admin.get("token")
             reader.kit.require_lasting_place()

@@ -71,7 +71,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import find_edition
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import find_edition, read_former_records
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
@@ -168,7 +168,9 @@ class ActionModule(Action):
         settings, pods = _survey_namespace(settings, variables)
         context = opening.start(settings, terminal, self._task.check_mode, pods.missing_urls)
         if edition := find_edition(variables):
-            context.journal.put(KitRun(edition._asdict()))
+            records = read_former_records(variables, settings.stores) if settings.store and not settings.quorum else {}
+            former = {label: record._asdict() for label, record in records.items()}
+            context.journal.put(KitRun(edition._asdict(), former))
         context.journal.put(pods)
         context.journal.put(rebuild)
         return context

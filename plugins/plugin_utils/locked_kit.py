@@ -5,21 +5,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from ansible.errors import AnsibleError
+from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import (
     read_kit_hosts,
     read_kit_without_secrets,
     read_public_variables,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import KitRecord
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.copies import Edition, describe_edition
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.former_stores import HISTORY, read_records
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.staleness import check_staleness
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.saved_agent import AGENT
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set
 
 
 def choose_directory(task_vars: Mapping[str, Any], given: str = "") -> str:
@@ -45,6 +51,21 @@ def find_edition(task_vars: Mapping[str, Any]) -> Edition | None:
     with suppress(FileError):
         return read_edition(path) if path else None
     return None
+
+
+def read_former_records(task_vars: Mapping[str, Any], stores: Sequence[Mapping[str, Any]]) -> Mapping[str, KitRecord]:
+    """Return the records in the former stores of the kit that the run is inside of. `stores` are those of the run."""
+    with suppress(AnsibleError, FileError):
+        history = read_set(task_vars["hostvars"]["localhost"], [HISTORY]).get(HISTORY)
+        return read_records(read_stores(history, HISTORY), stores)
+    return {}
+
+
+def warn_of_old_kit(task_vars: Mapping[str, Any], stores: Sequence[Mapping[str, Any]]) -> None:
+    """Show a warning if the backups have left these stores, or if a newer kit exists."""
+    found = check_staleness(stores, find_edition(task_vars), read_former_records(task_vars, stores))
+    for sentence in found.warnings + found.unchecked:
+        Display().warning(hide(sentence, {"stores": stores}, []))
 
 
 def read_agent_settings(path: Path) -> dict[str, Any]:

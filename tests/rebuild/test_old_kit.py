@@ -66,7 +66,7 @@ def test_check_mode_names_the_move_before_any_snapshot(world, lost):
 
 def test_the_operator_can_decline_before_any_change(world, lost):
     before = checks.list_files(world), world.list_objects()
-    answers = {"Vault password": KIT_PASSWORD, "Type takeover": "takeover", "this old kit": "no"}
+    answers = {"Vault password": KIT_PASSWORD, "this old kit": "no"}
     typed = type_command(COMMAND, world.kit, world.environment, answers)
     assert (typed.rc, typed.asked) == (2, list(answers))
     assert (checks.list_files(world), world.list_objects()) == before
@@ -78,6 +78,7 @@ def test_without_a_terminal_the_old_kit_takes_over_and_is_then_current(world, lo
     assert finished.record["moved_to"] == [MOVED]
     assert finished.output.rindex(OLD) > finished.output.index("Install the agent")
     assert "The log archive is now off" in " ".join(finished.output.split())
+    assert f"{MOVED}, which now gets NO BACKUPS" in " ".join(finished.output.split())
     assert "Replace your copies" not in " ".join(finished.output.split())
     assert checks.find_leaks(world, finished.output) == []
     assert json.loads(world.read_objects()["prod/kit-record.snap.json"])["moved_to"] == []

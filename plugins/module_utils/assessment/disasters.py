@@ -316,9 +316,9 @@ def _judge_stores(estate: Estate, judge: Judge) -> Verdict:
     if not estate.stores:
         return _lack_store(estate)
     verdicts = []
-    for store in estate.stores:
+    for store in estate.deciding_stores:
         verdict = judge_restore(estate, store)
-        if isinstance(store.snapshot, Snapshot):
+        if isinstance(store.snapshot, Snapshot) and not estate.find_move(store):
             verdict = judge(estate, store, store.snapshot, verdict)
         verdicts.append(verdict)
     return min(verdicts, key=rank)

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from ..backup.schedule import DEFAULT_RPO, MIN_RPO
+from ..catalog.kit_record import KitRecord
 from ..recovery.engine.settings import Settings
 from .facts import Backups, Cluster, Log, Regions, Snapshot, Standby, Unknown
 from .fixes import Fixes
@@ -123,8 +124,24 @@ class Estate:
     @property
     def fixes(self) -> Fixes:
         """The commands for this cluster."""
-        store = self.stores[0].options if self.stores else None
-        return Fixes(self.cluster, store, self.inventory, self._chosen_rpo, self.regions)
+        store = self.deciding_stores[0].options if self.stores else None
+        former = [one.options for one in self.stores if self.find_move(one)]
+        return Fixes(self.cluster, store, self.inventory, self._chosen_rpo, self.regions, former)
+
+    @property
+    def deciding_stores(self) -> list[Backups]:
+        """The stores, without those whose backups have moved to another of them."""
+        in_use = {store.label for store in self.stores if not self.find_move(store)}
+        return [store for store in self.stores if in_use.isdisjoint(self.find_move(store))]
+
+    def find_move(self, store: Backups) -> Sequence[str]:
+        """Return the labels of the new stores, if a note says that the backups have left this one."""
+        note, snapshot = store.kit, store.snapshot
+        if not isinstance(note, KitRecord):
+            return ()
+        is_foreign = bool(self.cluster.id) and note.cluster_id != self.cluster.id
+        has_later_snapshot = isinstance(snapshot, Snapshot) and snapshot.taken_at > note.written_at
+        return () if is_foreign or has_later_snapshot else note.moved_to
 
     @property
     def has_other_storage(self) -> bool:

@@ -14,7 +14,7 @@ from .agents import check_agents
 from .estate import FAILS, SURVIVES, Estate, Finding
 from .facts import Certificate, Elector, Snapshot, Unknown
 from .growth import check_growth
-from .kit import check_kit
+from .kit import check_kit, check_moves
 from .log_archive import check_log_archives
 from .pki import check_pki
 from .places import KEY_ARN
@@ -27,16 +27,17 @@ EXPIRY_WARNING = 30 * 86400
 
 
 def list_findings(estate: Estate) -> list[Finding]:
-    """Return each finding once."""
+    """Return each finding once. Those about backups that do not run come first."""
     checks = (
-        _check_cluster,
+        check_moves,
+        check_agents,
         check_pods,
+        check_log_archives,
+        _check_cluster,
         _check_version,
         _check_seal_key,
         check_pki,
         _check_stores,
-        check_agents,
-        check_log_archives,
         check_kit,
         _check_places,
         check_growth,

@@ -15,6 +15,7 @@ from urllib.parse import quote
 
 from ..catalog.escrows import locate_escrow
 from ..net.kubectl import Kubectl
+from ..stores.identity import identify
 from ..vault.products import OPENBAO
 from .facts import Backups, Cluster, Lock, Regions
 from .places import PORTABLE_SEALS, Places
@@ -60,6 +61,7 @@ class Fixes:
         store: options of the first store, or None.
         inventory: the inventory files of this run.
         rpo: the objective in seconds if the user or the backup has set one.
+        former: options of the stores that the backups have left. No command sends them back there.
     """
 
     cluster: Cluster
@@ -67,6 +69,7 @@ class Fixes:
     inventory: Sequence[str] = ()
     rpo: float | None = None
     regions: Regions = field(default_factory=Regions)
+    former: Sequence[Mapping[str, Any]] = ()
 
     @property
     def _new_store(self) -> dict[str, Any]:
@@ -145,8 +148,11 @@ class Fixes:
         return f"{variable}=$({self.cli('login -token-only')}) {command}"
 
     def protect(self, store: Mapping[str, Any] | None = None) -> str:
-        """Return the playbook that takes and proves snapshots."""
-        variables = {"vault_store": format_store(store or self.store or self._new_store)}
+        """Return the playbook that takes and proves snapshots, or "" for a former store."""
+        store = store or self.store or self._new_store
+        if identify(store) in map(identify, self.former):
+            return ""
+        variables = {"vault_store": format_store(store)}
         variables |= {"vault_rpo": format_span(self.rpo)} if self.rpo else {}
         return self._run("protect_vault", self.inventory or ["inventory"], variables)
 
@@ -156,7 +162,8 @@ class Fixes:
 
     def prove_again(self) -> str:
         """Return the playbook that takes a snapshot and restores it, whatever was proven before."""
-        return f"{self.protect()} -e vault_protect_prove_again=true"
+        protect = self.protect()
+        return f"{protect} -e vault_protect_prove_again=true" if protect else ""
 
     def protect_elsewhere(self, **options: Any) -> str:
         """Return `protect` for a bucket that the user has to name."""

@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from ..catalog.kit_record import KitRecord, compare, find_newest
 from ..vault.products import parse_version
-from .estate import SURVIVES, UNKNOWN, Estate, Finding, Verdict
-from .facts import Backups, Snapshot, Unknown
+from .estate import UNKNOWN, Estate, Finding
+from .facts import Backups, Unknown
 
 YES, NEEDS_BINARY, NO = "yes", "needs_vault_binary", "no"
 
@@ -56,14 +56,22 @@ def check_kit(estate: Estate) -> Iterator[Finding]:
         yield Finding("kit_outdated", difference, fix)
 
 
-def require_store_in_use(store: Backups, snapshot: Snapshot, verdict: Verdict) -> Verdict:
-    """Return the verdict as unknown if the backups have left this store since the snapshot."""
-    note = store.kit
-    has_moved = isinstance(note, KitRecord) and note.moved_to and note.written_at >= snapshot.taken_at
-    if verdict.verdict != SURVIVES or not has_moved:
-        return verdict
-    why = f"{verdict.why} A note there says that the backups have moved. Use the newest kit, or set vault_store."
-    return Verdict(UNKNOWN, UNKNOWN, why, needs=verdict.needs)
+def check_moves(estate: Estate) -> Iterator[Finding]:
+    """Yield the finding backups_moved. It has no fix, because any writer of the store can forge the note."""
+    for store in estate.stores:
+        if message := describe_move(estate, store):
+            yield Finding("backups_moved", message)
+
+
+def describe_move(estate: Estate, store: Backups) -> str:
+    """Return why this store does not show the state of the backups, or ""."""
+    places = ", ".join(estate.find_move(store))
+    if not places:
+        return ""
+    return (
+        f"The backups have moved from {store.label} to {places:.500}, says a note in the former store. Use the "
+        "newest kit. Or confirm that the new store is yours, and set vault_store."
+    )
 
 
 def _list_nodes(estate: Estate) -> Sequence[str]:

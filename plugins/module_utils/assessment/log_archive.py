@@ -46,6 +46,8 @@ def measure_risk(estate: Estate, store: Backups, age: int) -> Risk:
 def check_log_archives(estate: Estate) -> Iterator[Finding]:
     """Yield the findings of each store that has an archive, or needs one."""
     for store in estate.stores:
+        if estate.find_move(store):
+            continue
         log, snapshot = store.log, store.snapshot
         needs_log = estate.requires_log and isinstance(snapshot, Snapshot) and not snapshot.is_escrow
         if isinstance(log, Log):

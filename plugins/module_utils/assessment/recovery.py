@@ -15,7 +15,7 @@ from ..vault.health import NodeHealth
 from .agents import require_backups
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
 from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown
-from .kit import require_store_in_use
+from .kit import describe_move
 from .log_archive import measure_risk
 from .places import PORTABLE_SEALS
 from .proof import add_restores, find_escrow_proof
@@ -24,6 +24,8 @@ from .proof import add_restores, find_escrow_proof
 def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> Verdict:
     """Return the outcome of a recovery of ``latest`` from this store. With `any_age`, the objective does not count."""
     snapshot, fixes = store.snapshot, estate.fixes
+    if move := describe_move(estate, store):
+        return Verdict(UNKNOWN, UNKNOWN, move)
     if isinstance(snapshot, Unknown):
         # A directory on the nodes stays unreadable, however often the assessment runs.
         is_directory = store.options["type"] == "filesystem"
@@ -36,7 +38,6 @@ def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> V
     verdict = _judge_snapshot(estate, store, snapshot, any_age)
     # A snapshot without a manifest is from another tool, which needs no agent.
     if snapshot.manifest and not any_age:
-        verdict = require_store_in_use(store, snapshot, verdict)
         verdict = require_backups(estate, verdict)
     if not snapshot.newer:
         return verdict

@@ -136,6 +136,10 @@ HOST_VARIABLES = (
 )
 """The only variables of a host that reach the kit."""
 
+_NO_ADDRESS = (
+    "The first host of this inventory has no vault_api_addr. Omit -i to use the nodes of the kit, or set "
+    "vault_kit_url to the address of a node."
+)
 _FORBIDDEN = re.compile(r"(vault_\w*|root_)?token|\w*key_shares|\w*seal_credentials|(unseal|recovery)_keys\w*")
 _OUTSIDE_FILES = ("kubeconfig", "cert_auth_public_key", "cert_auth_private_key")
 _COLLECTION_FILES = (
@@ -312,7 +316,8 @@ class Content:
         """Return the variables that let the other playbooks use the connection and the login of the recovery."""
         active = "(hostvars.localhost.__vault_sites.hosts | default(groups.vault))"
         hosts = active if self.request.site_b else "groups.vault"
-        first_node = f"vault_recovery_nodes[0] | default(hostvars[{hosts}[0]].vault_api_addr)"
+        first_host = f"hostvars[{hosts}[0]].vault_api_addr | default(undef('{_NO_ADDRESS}'))"
+        first_node = f"vault_recovery_nodes[0] | default({first_host})"
         connection = {
             name: Template(f"{{{{ vault_recovery_{name} }}}}")
             for name in ("ca_cert", "tls_server_name", "resolve", "kubernetes")

@@ -28,6 +28,10 @@ from .copies import SUBJECTS, Edition, list_changed
 from .store_access import PROBE
 
 _MAX_LABELS = 8
+_UNREAD = (
+    "A run that does not read that place misses all later data. To read it, use the newest kit. Or confirm that the "
+    "place is yours, and set vault_store, and vault_store_credentials if it needs another key."
+)
 
 
 @dataclass
@@ -37,6 +41,7 @@ class Staleness:
     Attributes:
         warnings: sentences for the operator. A move comes first.
         moved_to: the labels of the stores that get the backups now, and that the run does not read.
+        newer_stores: the same, with those that the run reads.
         is_old: a newer kit exists.
         had_log: the newer kit has the nodes archive the Raft log.
         unchecked: why it is not known whether the kit is current.
@@ -44,6 +49,7 @@ class Staleness:
 
     warnings: list[str] = field(default_factory=list)
     moved_to: list[str] = field(default_factory=list)
+    newer_stores: list[str] = field(default_factory=list)
     is_old: bool = False
     had_log: bool = False
     unchecked: list[str] = field(default_factory=list)
@@ -61,8 +67,14 @@ def for_record(store: StoreSpec) -> dict[str, Any]:
     return options if store.is_directory else options | PROBE
 
 
-def check_staleness(stores: Sequence[Mapping[str, Any]], kit: Edition | None) -> Staleness:
-    """Read the records in the stores of a run. Without a kit, only a move is found. This raises no error of a store."""
+def check_staleness(
+    stores: Sequence[Mapping[str, Any]], kit: Edition | None, former: Mapping[str, KitRecord] | None = None
+) -> Staleness:
+    """Read the records in the stores of a run. Without a kit, only a move is found. This raises no error of a store.
+
+    Args:
+        former: the result of `former_stores.read_records`.
+    """
     readings, problems = [], []
     for options in map(StoreSpec, stores):
         try:
@@ -74,11 +86,37 @@ def check_staleness(stores: Sequence[Mapping[str, Any]], kit: Edition | None) ->
     if kit is None:
         return result
     record = find_newest((reading.record for reading in readings), kit.cluster_id)
+    for label, other in (former or {}).items():
+        if _is_later(other, record, kit):
+            _add_return(result, label, other)
+            record = other
     if record is None:
         result.unchecked = problems
     elif record.revision not in kit.revisions:
         _add_newer_kit(result, record, kit, readings)
     return result
+
+
+def _is_later(former: KitRecord, current: KitRecord | None, kit: Edition) -> bool:
+    """Return whether another copy of the kit has used a former store since the record `current`."""
+    if former.cluster_id != kit.cluster_id:
+        return False
+    if current is None:
+        return bool(former.revision) and former.revision not in kit.revisions
+    is_own_note = bool(former.moved_to) and former.revision in kit.revisions
+    is_from_same_run = former.revision == current.revision
+    # Revisions cannot order two copies that were both updated, and a copy from before 1.4.0 has none.
+    return former.written_at > current.written_at and not (is_own_note or is_from_same_run)
+
+
+def _add_return(result: Staleness, label: str, record: KitRecord) -> None:
+    targets = record.moved_to[:_MAX_LABELS] or [label]
+    onward = f" and then to {', '.join(targets)}" if record.moved_to else ""
+    when = format_time(record.written_at)
+    result.warnings.append(f"The backups have moved back to {label}{onward}, says a record of {when}. {_UNREAD}")
+    result.moved_to += [target for target in targets if target not in result.moved_to]
+    result.newer_stores += targets
+    result.is_old = True
 
 
 def _find_moves(readings: Sequence[_Reading], kit: Edition | None) -> Staleness:
@@ -91,13 +129,11 @@ def _find_moves(readings: Sequence[_Reading], kit: Edition | None) -> Staleness:
         targets = note.moved_to[:_MAX_LABELS]
         unread = [target for target in targets if target not in in_use]
         places = ", ".join(f"{target} on another server" if target == label else target for target in targets)
-        if len(unread) == len(targets):
-            effect = "This run does not read that place, so it misses all later data."
-        else:
-            effect = "This run also reads a store that still gets them."
+        effect = _UNREAD if len(unread) == len(targets) else "This run also reads a store that still gets them."
         when = format_time(note.written_at)
         result.warnings.append(f"The backups have moved from {label} to {places}, says a note of {when}. {effect}")
         result.moved_to += [target for target in unread if target not in result.moved_to]
+        result.newer_stores += targets
     return result
 
 
@@ -191,9 +227,17 @@ def advise_after_takeover(staleness: Staleness, stores: Sequence[StoreSpec], *, 
     sentences = []
     if staleness.had_log and not archives_log:
         sentences.append("The log archive is now off. To turn it on, run protect-vault.yml with your vault_rpo.")
-    labels = ", ".join(store.label for store in stores)
+    in_use = [store.label for store in stores]
+    labels = ", ".join(in_use)
     sentences.append(
         f"This run has used an old kit, which sends the backups to {labels}. Repeat your later settings with "
         "protect-vault.yml in this kit. Keep a copy of it beside the newer kits, whose keys you may still need."
     )
+    # A store on another server can have the same label.
+    abandoned = [label for label in staleness.newer_stores if label not in in_use or label in staleness.moved_to]
+    if places := ", ".join(dict.fromkeys(abandoned)):
+        sentences.append(
+            f"The newer kits read {places}, which now gets NO BACKUPS, so they would restore outdated data. Give this "
+            "kit to everyone who has one of them."
+        )
     return sentences

@@ -10,6 +10,7 @@ from dataclasses import asdict
 
 from ..backup.recovery_kit import drop_backup_options
 from ..kit.content import Content, Request
+from ..kit.former_stores import HISTORY, extend_history
 from ..stores.spec import StoreSpec
 from ..vault.connection import Connection
 from ..vault.own_objects import CANARY, RECOVERY
@@ -62,11 +63,14 @@ def _list_stores(plan: Plan) -> Options:
     run, answers = plan.run, plan.answers
     stores = list(answers.stores)
     stores[0] = stores[0].merge(answers.kit_key)
+    # Until now, the kit has had the key with which the agents write.
+    gets_own_key = bool(answers.kit_key) and not run.kit.get(KIT_KEY)
     variables = {
         "vault_recovery_store": [dict(storage.for_recovery(store)) for store in stores],
         "vault_escrow_stores": [dict(store) for store in list_escrow_stores(run)],
         "vault_recovery_rpo": run.merged["vault_rpo"],
         KIT_KEY: answers.kit_key,
+        HISTORY: extend_history(run.kit, stores, drops_keys=gets_own_key),
     }
     if run.is_in_pods:
         # No host remembers the retention, the object lock and the heartbeat of a CronJob.

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from ..base.errors import FileError
 from ..base.redaction import find_inline_secrets
 from ..catalog.kit_record import KitRecord, describe_kit, explain_missing_note, leave_note, write_everywhere
+from ..kit.former_stores import list_with_keys
 from ..kit.staleness import for_record
 from ..stores import open_store
-from ..stores.credentials import CREDENTIALS
 from ..stores.identity import Identity
 from ..stores.spec import StoreSpec
 from .declaration import Options
@@ -43,7 +43,7 @@ def prepare_for_agents(
     """
     for_agents, warnings = [], []
     for store in map(StoreSpec, former):
-        if _list_with_keys(store, stores):
+        if list_with_keys(store, stores):
             warnings += _leave_note(store, stores, describe_kit(**record))
         else:
             for_agents.append({name: value for name, value in store.items() if not find_inline_secrets(str(value))})
@@ -69,21 +69,10 @@ def write_from_controller(
 def _leave_note(former: StoreSpec, stores: Sequence[Options], record: KitRecord) -> list[str]:
     moved_to = [StoreSpec(store).label for store in stores]
     errors = []
-    for options in _list_with_keys(former, stores) or [former]:
+    for options in list_with_keys(former, stores) or [former]:
         try:
             leave_note(options, record, moved_to, time.time())
             return []
         except FileError as error:
             errors.append(error)
     return [explain_missing_note(former.label, errors[0])]
-
-
-def _list_with_keys(former: StoreSpec, stores: Sequence[Options]) -> list[StoreSpec]:
-    """Return the store with its own key, which may be revoked, and with each current key of the same server."""
-    candidates = [former] if former.has_credentials else []
-    for store in map(StoreSpec, stores):
-        has_same_server = store["type"] == former["type"] and store.identity.server == former.identity.server
-        renewed = former.merge({name: store[name] for name in CREDENTIALS if name in store})
-        if has_same_server and store.has_credentials and renewed not in candidates:
-            candidates.append(renewed)
-    return candidates

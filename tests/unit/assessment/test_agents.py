@@ -11,6 +11,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment im
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.estate import Estate
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import (
     Log,
+    NoSnapshot,
     Pods,
     Regions,
     Staged,
@@ -209,3 +210,25 @@ def test_a_new_node_outdates_the_kit_before_any_snapshot_has_it(voters, is_outda
 def test_a_store_that_the_backups_have_left_counts_only_with_a_later_snapshot(age_of_note, verdict):
     note = KIT._replace(moved_to=["s3://other"], written_at=NOW - age_of_note)
     assert judge(hosts(), store(kit=note))[0] == verdict
+
+
+@pytest.mark.parametrize("newest", [STORE.snapshot, NoSnapshot("It is empty.")])
+def test_a_move_is_the_cause_of_stale_backups_and_no_fix_reverses_it(newest):
+    stores = store(kit=KIT._replace(moved_to=["s3://other"], written_at=NOW), snapshot=newest)
+    result = conclude(Estate(replace(CLUSTER, voters=raft()), stores, NOW, rpo=10, hosts=hosts(b=STOPPED)))
+    rows = [row for row in result["disasters"] if row["id"] in NEED_SNAPSHOTS]
+    assert {(row["verdict"], "s3://other" in row["why"]) for row in rows} == {("unknown", True)}
+    findings = [one["id"] for one in result["findings"]]
+    assert (findings[0], "log_lagging" in findings) == ("backups_moved", False)
+    assert [one for one in result["disasters"] + result["findings"] if "protect_vault" in one["fix"]] == []
+
+
+def test_a_former_store_does_not_hide_a_failure_of_the_current_one():
+    note = KIT._replace(moved_to=[STORE.label], written_at=NOW)
+    former = store(label="/former", options={"type": "filesystem", "path": "/former"}, kit=note)
+    assert judge(hosts(), [*former, *store(snapshot=NoSnapshot("It is empty."))])[0] == "fails"
+
+
+def test_a_leader_without_an_agent_is_the_first_finding():
+    cluster = replace(CLUSTER, voters=raft(), lacks_audit_device=True)
+    assert conclude(Estate(cluster, [STORE], NOW, hosts=hosts(a=NO_AGENT)))["findings"][0]["id"] == AGENT

@@ -6,14 +6,20 @@
 import io
 import json
 import shutil
+import threading
 from unittest.mock import patch
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.staleness import check_staleness
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit import former_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.staleness import (
+    advise_after_takeover,
+    check_staleness,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition, read_former_records
 from unit.backup.test_released import copy
 from unit.closed_port import CLOSED
 from unit.kit.test_kit import CERTIFICATE, STORE, path, source, write  # noqa: F401
@@ -54,6 +60,18 @@ class Site(Estate):
     def check(self, names, kit):
         return check_staleness(self.stores(names), kit)
 
+    def check_current(self, names):
+        stores = self.stores(names)
+        former = read_former_records({"hostvars": {"localhost": self.kit}}, stores)
+        return check_staleness(stores, read_edition(self.kit_path), former)
+
+    def record_later(self, name, kit, seconds=60, **fields):
+        """Simulate the record that a later takeover with this kit writes."""
+        file = self.directory / name / RECORD
+        record = json.loads(file.read_text()) | kit.describe() | {"moved_to": [], **fields}
+        record["written_at"] += seconds
+        file.write_text(json.dumps(record))
+
 
 @pytest.fixture
 def site(tmp_path, monkeypatch):
@@ -66,6 +84,7 @@ def test_a_move_is_found_in_a_store_without_snapshots_even_without_a_kit(site, t
         found = site.check("a", kit)
         assert (found.moved_to, found.is_old) == ([str(tmp_path / "b")], kit is old)
         assert found.moved_to[0] in found.warnings[0]
+        assert "vault_store" in found.warnings[0]
     assert site.check("b", new).warnings == []
     assert site.check("a", old._replace(cluster_id="other")).warnings == []
 
@@ -178,3 +197,70 @@ def test_a_malformed_note_gives_short_printable_text(site, tmp_path):
     [warning] = site.check("a", kit).warnings
     assert warning.isprintable()
     assert len(warning) < 5000
+
+
+@pytest.mark.parametrize("fields", [{"revision": "other"}, {"revision": ""}, {}], ids=["updated", "released", "same"])
+def test_the_newer_kit_learns_that_a_takeover_has_moved_the_backups_back(site, tmp_path, fields):
+    old = site.back_up_to("a")
+    site.back_up_to("b")
+    new = site.back_up_to("c")
+    assert site.back_up_to("c") == new
+    assert site.check_current("c").warnings == []
+    site.record_later("a", old, **fields)
+    found = site.check_current("c")
+    assert (found.moved_to, found.is_old) == ([str(tmp_path / "a")], True)
+    assert site.check_current("a").moved_to == []
+    site.record_later("c", new, 120)
+    assert site.check_current("c").warnings == []
+
+
+def test_a_former_store_can_note_the_next_move_of_another_copy(site):
+    old = site.back_up_to("a")
+    site.back_up_to("b")
+    site.record_later("a", old, revision="other", moved_to=["s3://third"])
+    assert site.check_current("b").moved_to == ["s3://third"]
+
+
+def test_a_former_store_without_a_note_reused_damaged_or_deleted_gives_no_warning(site, tmp_path):
+    old = site.back_up_to("a")
+    site.back_up_to("b")
+    for change in (
+        lambda: site.record_later("a", old, -60),
+        lambda: site.record_later("a", old, 120, cluster_id="other"),
+        lambda: (tmp_path / "a" / RECORD).write_text("{"),
+        lambda: shutil.rmtree(tmp_path / "a"),
+    ):
+        change()
+        found = site.check_current("b")
+        assert found.warnings + found.unchecked == []
+    assert not (tmp_path / "a").exists()
+
+
+def test_a_former_store_that_hangs_is_skipped(monkeypatch, tmp_path):
+    released = threading.Event()
+    monkeypatch.setitem(former_stores.PROBE, "timeout", 0.01)
+    monkeypatch.setattr(former_stores, "read_kit_record", lambda _store: released.wait(5) or "late")
+    assert former_stores.read_records([as_store(tmp_path)], []) == {}
+    released.set()
+
+
+def test_a_former_bucket_keeps_its_ca_and_its_encrypted_key_until_the_kit_may_only_read(site, tmp_path):
+    (tmp_path / "new.pem").write_text(CERTIFICATE)
+    old = {**STORE, "endpoint_url": "https://old.example", "ca_cert": str(CA)}
+    new = {**STORE, "endpoint_url": "https://new.example", "ca_cert": str(tmp_path / "new.pem")}
+    for store in (old, new, new):
+        site.protect({"vault_store": store})
+    [former] = site.kit[former_stores.HISTORY]
+    assert (site.kit_path / former["ca_cert"]).read_text() in CA.read_text()
+    assert (site.kit_path / "store-ca.pem").read_text() == CERTIFICATE
+    assert former["secret_key"] not in (site.kit_path / "group_vars/all/cluster.yml").read_text()
+    site.protect({"vault_kit_store_credentials": {"access_key": "reader", "secret_key": "reads"}})
+    assert STORE["secret_key"] not in str(site.kit)
+
+
+@pytest.mark.parametrize(("read", "written", "is_abandoned"), [("a", "a", True), ("ba", "a", True), ("ab", "b", False)])
+def test_a_takeover_names_the_store_that_gets_no_more_backups(site, tmp_path, read, written, is_abandoned):
+    old = site.back_up_to("a")
+    site.back_up_to("b")
+    advice = advise_after_takeover(site.check(read, old), read_stores(site.stores(written)), archives_log=False)
+    assert (f"{tmp_path / 'b'}, which now gets NO BACKUPS" in advice[-1]) == is_abandoned

@@ -31,7 +31,7 @@ def begin(start, tmp_path):
 
 
 def test_the_move_comes_before_the_choice_fails(begin, capsys):
-    context = begin()
+    context = begin(takeover=False)
     assert procedures.advance(context, 1)["failed"]
     assert "s3://new" in capsys.readouterr().out.splitlines()[0]
     assert context.state["moved_to"] == ["s3://new"]
@@ -48,12 +48,12 @@ def test_the_move_comes_before_the_choice_fails(begin, capsys):
         (NEW, True, False, False),
     ],
 )
-def test_only_an_old_kit_for_production_is_a_question(begin, pods, kit, takeover, check_mode, asks):
+def test_only_an_old_kit_for_production_is_a_question_before_the_choice(begin, pods, kit, takeover, check_mode, asks):
     context = begin(kit, takeover=takeover)
     context.journal.put(pods)
     context.run.check_mode = check_mode
     Step.CHECK_KIT.perform(context)
-    while (step := decide(context)).code != "inspect":
+    while (step := decide(context)).code != "choose":
         context.run.done.append(step.code)
     assert (Step.ASK_OLD_KIT.code in context.run.done) == asks
 
@@ -74,3 +74,11 @@ def test_a_resumed_takeover_keeps_the_warnings_although_it_has_updated_the_kit(b
     context.save({"taken_over_from": "prod.snap", "kit_warnings": ["earlier"]})
     Step.CHECK_KIT.perform(context)
     assert context.state["kit_warnings"] == ["earlier"]
+
+
+def test_a_later_record_in_a_former_store_is_a_move(begin):
+    context = begin(NEW)
+    later = describe_kit("id", [], {}, "", True, edition={"revision": "other"})._replace(written_at=2)
+    context.journal.get(KitRun).former = {"s3://first": later._asdict()}
+    Step.CHECK_KIT.perform(context)
+    assert "s3://first" in context.state["moved_to"]

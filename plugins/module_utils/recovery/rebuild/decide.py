@@ -22,8 +22,8 @@ from .takeover_steps import has_built_hosts
 def decide(context: Context) -> BaseStep | None:
     """Return the restore's next step, unless a step of this package comes before it."""
     step = RESTORE.decide(context)
-    if step in (RestoreStep.ASK_AGE_KEY, RestoreStep.CHOOSE) and _checks_kit(context):
-        return Step.CHECK_KIT
+    if step in (RestoreStep.ASK_AGE_KEY, RestoreStep.CHOOSE):
+        return next(skip_passed(_before_choice(context), context.run.done), step)
     if step is RestoreStep.INSPECT:
         steps = _before_pods(context) if context.journal.get(NamespaceRun).kit else _before_restore(context)
         return next(skip_passed(steps, context.run.done), step)
@@ -36,6 +36,13 @@ def decide(context: Context) -> BaseStep | None:
     return step
 
 
+def _before_choice(context: Context) -> Iterator[Step]:
+    if _checks_kit(context):
+        yield Step.CHECK_KIT
+    if _asks_about_kit(context):
+        yield Step.ASK_OLD_KIT
+
+
 def _before_restore(context: Context) -> Iterator[Step]:
     progress = context.journal.get(RebuildRun)
     if progress.reports:
@@ -44,8 +51,6 @@ def _before_restore(context: Context) -> Iterator[Step]:
             yield Step.ASK_FOR_PLAN
             yield Step.PLAN_SERVERS
         yield Step.ASK_PURPOSE
-    if _asks_about_kit(context):
-        yield Step.ASK_OLD_KIT
     if _moves_backups(context):
         yield Step.ASK_TAKEOVER_KEYS
     if progress.reports and not context.run.check_mode:
@@ -65,8 +70,6 @@ def _before_pods(context: Context) -> Iterator[Step]:
             yield Step.ASK_TO_INSTALL
     if not context.run.check_mode:
         yield Step.ASK_PURPOSE
-    if _asks_about_kit(context):
-        yield Step.ASK_OLD_KIT
     if _moves_backups(context):
         yield Step.ASK_TAKEOVER_KEYS
     if installs:
@@ -107,7 +110,7 @@ def _checks_kit(context: Context) -> bool:
     settings = context.settings
     # Even with a snapshot file, a takeover installs the kit's settings.
     has_kit_store = settings.store and context.journal.get(KitRun).edition
-    return bool(settings.from_store or has_kit_store) and Step.CHECK_KIT.is_ahead(context.run.done)
+    return bool(settings.from_store or has_kit_store)
 
 
 def _asks_about_kit(context: Context) -> bool:

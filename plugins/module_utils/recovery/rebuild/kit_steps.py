@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from ...base.errors import RecoveryError
+from ...catalog.kit_record import KitRecord
 from ...kit.copies import Edition
 from ...kit.staleness import check_staleness
 from ..engine.context import Context
@@ -20,7 +21,9 @@ def check(context: Context) -> None:
     progress = context.journal.get(KitRun)
     # An interrupted takeover has updated the kit and the record, but the data still came through the old kit.
     if not context.state.get("taken_over_from"):
-        found = check_staleness(context.settings.stores, Edition(**progress.edition) if progress.edition else None)
+        kit = Edition(**progress.edition) if progress.edition else None
+        former = {label: KitRecord(**fields) for label, fields in progress.former.items()}
+        found = check_staleness(context.settings.stores, kit, former)
         progress.is_old = found.is_old
         context.save({"kit_warnings": context.clean(found.warnings), "moved_to": context.clean(found.moved_to)})
         for problem in found.unchecked:
@@ -30,7 +33,7 @@ def check(context: Context) -> None:
 
 def list_questions(_context: Context) -> list[Question]:
     """Return the question whether to use the old kit."""
-    text = "A newer recovery kit exists, as the first warning says. Continue with this old kit? Type yes or no"
+    text = "A newer recovery kit exists. Continue with this old kit? Type yes or no"
     return [Question(name=_ANSWER, text=text, is_secret=False, choices=["yes", "no"])]
 
 

@@ -65,9 +65,15 @@ class RebuildRun(Stored):
 
 @dataclass
 class KitRun(Stored):
-    """`edition` has the fields of the kit's `Edition`, or is empty outside of a kit."""
+    """It is empty outside of a kit.
+
+    Attributes:
+        edition: the fields of the kit's `Edition`.
+        former: the fields of the `KitRecord` in each former store, by its label.
+    """
 
     edition: dict[str, Any] = field(default_factory=dict)
+    former: dict[str, Any] = field(default_factory=dict)
     is_old: bool = False
 
 

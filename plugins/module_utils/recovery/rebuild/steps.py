@@ -15,13 +15,13 @@ class Step(BaseStep):
     """No run goes back in this list. All questions come before the installation, which is the first change."""
 
     CHECK_KIT = Work(1, kit_steps.check)
+    ASK_OLD_KIT = Work(1, kit_steps.check_consent, Interview(kit_steps.list_questions))
     PREPARE_SERVERS = Work(2, plan_steps.prepare)
     ASK_FOR_PLAN = Work(2, need=Interview(questions.list_for_plan))
     PLAN_SERVERS = Work(2, plan_steps.plan)
     PLAN_RELEASE = Work(2, namespace_steps.plan)
     ASK_TO_INSTALL = Work(2, namespace_steps.check_consent, Interview(questions.list_for_release))
     ASK_PURPOSE = Work(2, plan_steps.note_purpose, Interview(questions.list_for_purpose))
-    ASK_OLD_KIT = Work(2, kit_steps.check_consent, Interview(kit_steps.list_questions))
     ASK_TAKEOVER_KEYS = Work(2, need=takeover_steps.KEYS)
     ASK_SERVER_SECRETS = Work(2, plan_steps.check_secrets, Interview(questions.list_for_secrets))
     ASK_SHARES_EARLY = Work(2, need=prompts.KEY_SHARES._replace(task="ask_key_shares"))
