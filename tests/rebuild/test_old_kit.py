@@ -48,7 +48,7 @@ def test_only_the_old_copy_gets_a_warning_in_the_listing(moved):
 @pytest.fixture(scope="module")
 def lost(world, moved):
     """Put the old copy on a simulated stick, and follow the error."""
-    shutil.rmtree(world.kit)
+    shutil.move(world.kit, world.lab.directory / "newer-kit")
     shutil.copytree(moved.copy, world.kit)
     world.lose()
     world.blank(1)
@@ -83,3 +83,7 @@ def test_without_a_terminal_the_old_kit_takes_over_and_is_then_current(world, lo
     assert checks.find_leaks(world, finished.output) == []
     assert json.loads(world.read_objects()["prod/kit-record.snap.json"])["moved_to"] == []
     assert OLD not in list_snapshots(world)
+
+
+def test_the_newer_kit_then_warns_that_the_backups_have_moved_back(world, lost):
+    assert "moved back" in list_snapshots(world, world.lab.directory / "newer-kit")

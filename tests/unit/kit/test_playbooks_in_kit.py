@@ -20,6 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from unit.closed_port import CLOSED
 from unit.kit.test_kit import Cipher
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def kit(tmp_path_factory):
