@@ -9,7 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves
 from lab import backup
 from lab.disasters import rotate_root_key, store_escrow
@@ -133,9 +133,14 @@ def prove(estate):
     with suppress(CustodesError):
         directory, login = estate.make_directory("proof"), {"token": estate.token}
         started_at = time.time()
-        record, checks = run_proof(
-            estate.lab, estate.cluster, estate.store, directory, login=login, key_shares=estate.keys
-        )
+        try:
+            record, checks = run_proof(
+                estate.lab, estate.cluster, estate.store, directory, login=login, key_shares=estate.keys
+            )
+        except SnapshotError:
+            # A proof that can choose no snapshot stores its failure too.
+            estate.has_failed_proof = True
+            return
         estate.has_failed_proof |= any(check["result"] == "failed" for check in checks.values())
         has_present_keys = started_at - record["source"]["age_seconds"] > estate.ledger.keys_changed_at
         if has_present_keys and checks.get("escrow", {}).get("result") == "proven":
