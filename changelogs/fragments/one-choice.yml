@@ -10,3 +10,4 @@ bugfixes:
   - assess_vault - the writes after a mass deletion in the archived log count as at risk, because a recovery stops before it.
   - assess_vault - a snapshot of another tool that is too large to verify has the age from its header.
   - The agent for pods reports an archived log that it cannot replay.
+  - A recovery no longer chooses another cluster's snapshot because all snapshots of the store's first cluster are flagged.

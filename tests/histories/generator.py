@@ -40,6 +40,7 @@ REGRESSIONS = {
     "mass-deletion": "openbao transit log delete_most",
     "mass-deletion-without-log": "openbao shamir snapshots delete_most",
     "damage-after-deletion": "openbao transit log delete_most damage_log",
+    "clone-beside-flagged": "openbao transit snapshots delete_most move_store clone_snapshot escrow",
     "second-of-a-snapshot": "openbao shamir snapshots back_up",
     "moved-store": "openbao shamir snapshots move_store",
 }

@@ -122,9 +122,14 @@ class Neighbors:
 
     def find_rival(self, seal_type: str | None = None) -> Seen | None:
         """Return a snapshot of another cluster that the operator may mean. A seal type excludes all other types."""
-        usable = [one for one in self._sample if not one.manifest.get("flagged")]
+        usable = [one for one in self._sample if not one.manifest.get("flagged") or self._was_first(one)]
         rivals = (one for one in usable if self._is_rival(one))
         return next((one for one in rivals if seal_type in (None, one.manifest.get("seal_type"))), None)
+
+    def _was_first(self, other: Seen) -> bool:
+        """A store that was set up after a mass deletion has only flagged snapshots of its own cluster."""
+        own = [one for one in (self._chosen, *self._sample) if self.line.relate(one.identity).is_one_line]
+        return all(other.identity.began_at < one.identity.began_at for one in own)
 
     def _is_rival(self, other: Seen) -> bool:
         relation = self.line.relate(other.identity)

@@ -85,6 +85,24 @@ def test_the_log_shows_a_copy_with_the_same_name_and_nodes(cluster):
     assert (cluster.has(found, 106), format_exact_time(found.moment)) == (True, end)
 
 
+@pytest.mark.parametrize(
+    "fields", [{"cluster_id": "other"}, {"cluster_name": "original", "passport": {"nodes": ["s"]}}]
+)
+def test_a_newcomer_does_not_replace_a_cluster_that_has_only_flagged_snapshots(tmp_path, fields):
+    cluster = Cluster(tmp_path / "store")
+    amend(cluster, cluster.back_up(named=False, flagged="it has fewer keys"), **fields)
+    cluster.back_up(named=False)
+    with pytest.raises(MixedClustersError):
+        cluster.fetch()
+
+
+def test_the_flagged_snapshot_of_an_emptied_cluster_is_no_rival_after_the_recovery(cluster):
+    amend(cluster, cluster.back_up(named=False, flagged="it has fewer keys"), cluster_id="other")
+    recovered = cluster.back_up()
+    amend(cluster, cluster.first, passport={"nodes": ["lost"]})
+    assert cluster.fetch().copy.entry.name == recovered
+
+
 def test_the_listing_promises_no_period_that_a_recovery_refuses(cluster):
     amend(cluster, cluster.back_up(named=False), cluster_id="other")
     with pytest.raises(MixedClustersError):
