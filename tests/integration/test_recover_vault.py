@@ -270,8 +270,9 @@ def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) 
     page = record.with_suffix(".md")
     assert [file.stat().st_mode & 0o777 for file in (record, page)] == [0o600, 0o600]
     # On Vault 2, the record asks to remove the setting that allows generate-root.
-    status = "recovered, ACTION REQUIRED" if total.origin.cluster.opens_generate_root else "recovered"
-    assert f"| Status | {status} |" in page.read_text()
+    action = ", ACTION REQUIRED" if total.origin.cluster.opens_generate_root else ""
+    # The newest snapshot in the store is damaged.
+    assert f"| Status | recovered WITHOUT THE NEWEST DATA{action} |" in page.read_text()
     assert all(step in page.read_text() for step in steps(total))
     assert str(page.with_suffix("")) in total.finished.flat_output
 
