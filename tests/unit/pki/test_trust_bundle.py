@@ -76,7 +76,9 @@ def test_only_text_that_clients_might_not_read_is_rewritten() -> None:
 
 
 def test_expired_root_that_is_already_trusted_stays() -> None:
-    create({"a": PEMS["expired"]}, "expired").plan()
+    [write] = create({"a": PEMS["expired"]}, "expired new").plan().writes
+    assert PEMS["expired"] in write.body["data"]["ca.crt"]
+    assert PEMS["new"] in write.body["data"]["ca.crt"]
 
 
 @pytest.mark.parametrize("crd", [False, True])
