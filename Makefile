@@ -10,41 +10,54 @@ export PYTHONPATH := $(CURDIR)/tests
 # Without its bytecode each of some thousand Python processes compiles everything that it imports.
 unexport PYTHONDONTWRITEBYTECODE
 
-help: ## this list
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
+help:
+	@sed -nE -e 's/^##@ //p' -e 's/^([a-z-]+):.*## (.*)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
+
+##@ Most changes need only these. tests/README.md has a map of the tests.
 
 demo: setup ## assess and protect a real cluster, lose all of it, and recover it from the kit, on loopback (V=1: all of Ansible's output)
 	@$(PYTHON) -m demo $(VERBOSE)
 
+test: setup ## ruff, mypy, the quick unit tests, the modules against OpenBao, and the demo; it needs no root and no containers
+	@$(LAYERS)
+
+unit: setup ## the quick loop: only the quick unit tests
+	@$(LAYERS) --parallel unit-1 unit-2
+
+format: setup ## let ruff rewrite what it can, and write the generated tables
+	@.venv/bin/ruff check --fix-only .
+	@.venv/bin/ruff format .
+	@$(PYTHON) -m tools.reference
+	@.venv/bin/ruff check .
+
+molecule: setup ## roles and playbooks on hosts with systemd: containers of this machine, which takes root or sudo
+	@$(LAYERS) molecule molecule-alerts molecule-vault
+
+test-rest: setup ## what CI runs after make test: the other unit and integration tests, ansible-lint, sanity, molecule, failover and fleet
+	@$(LAYERS) --rest
+
+##@ Further tests:
+
 drill: setup ## run the quarterly drill on loopback and write its report, with a simulated Loki (V=1: all output)
 	@$(PYTHON) -m drill $(VERBOSE)
 
-test: setup ## unit, lint, sanity, integration, molecule, failover and fleet, side by side; it skips and names what this account cannot run
-	@$(LAYERS)
-
-test-all: setup ## the release check: make test, the tests marked extra, docs, logs, sites, rebuild, controllers, and other versions
+test-all: setup ## the release check: make test and test-rest, the tests marked extra, the regression histories, docs, logs, sites, rebuild, controllers, and other versions
 	@$(LAYERS) --all
 
 variations: setup ## further runs of the playbooks: the tests marked weekly, and the long Molecule scenarios with Vault
 	@$(LAYERS) --parallel variations variations-sites variations-sites-vault variations-molecule
 
-unit: setup ## the quick loop: no real servers, half a minute
-	@$(LAYERS) --parallel unit-1 unit-2
-
 unit-all: setup ## also the slow unit tests: Hypothesis, real timeouts, and those that try every kill point, race or byte
 	@$(LAYERS) unit-all
 
 lint: setup ## ruff, mypy --strict on plugins/, ansible-lint (production), promtool, generated tables
-	@$(LAYERS) lint
+	@$(LAYERS) ruff mypy lint
 
 sanity: setup ## ansible-test sanity, zero ignores; it also checks the changelog fragments
 	@$(LAYERS) sanity
 
 integration: setup ## real servers on loopback; Loki and the clouds are simulated
-	@$(LAYERS) integration drills integration-vault
-
-molecule: setup ## roles and playbooks on hosts with systemd: containers of this machine, which takes root or sudo
-	@$(LAYERS) molecule molecule-alerts molecule-vault
+	@$(LAYERS) modules integration drills integration-vault
 
 failover: setup ## one unplanned failover and its failback, on OpenBao with one host in each site, which takes root or sudo
 	@$(LAYERS) failover
@@ -88,6 +101,8 @@ matrix: setup ## other controllers and hosts: ansible-core 2.16 to 2.22, Debian 
 bench: setup ## side by side with what a user would do without us (the headline rows; ONLY="NAME ..." or ONLY=all: others)
 	@PATH="$(CURDIR)/.venv/bin:$$PATH" LC_ALL=C.UTF-8 LAB_SERVER=vault $(PYTHON) -m benchmarks $(ONLY)
 
+##@ Documentation, releases and the checkout:
+
 docs: setup ## the HTML site with runbooks, guides, reference and search, in build/docs
 	@$(PYTHON) -m tools.docs
 
@@ -104,12 +119,6 @@ release: setup ## record the public API and write CHANGELOG.md, for the version 
 	@$(PYTHON) -m tools.public_api
 	@PATH="$(CURDIR)/.venv/bin:$$PATH" LC_ALL=C.UTF-8 antsibull-changelog release --reload-plugins
 
-format: setup ## let ruff rewrite what it can, and write the generated tables
-	@.venv/bin/ruff check --fix-only .
-	@.venv/bin/ruff format .
-	@$(PYTHON) -m tools.reference
-	@.venv/bin/ruff check .
-
 setup: ## only install what the other targets need
 	@tests/tools/setup.sh
 
@@ -125,4 +134,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test test-all variations unit unit-all lint sanity integration molecule failover fleet pki month kubernetes logs sites rebuild upgrade controllers histories compat matrix bench docs runbooks pictures dist release format setup lock clean
+.PHONY: help demo drill test test-rest test-all variations unit unit-all lint sanity integration molecule failover fleet pki month kubernetes logs sites rebuild upgrade controllers histories compat matrix bench docs runbooks pictures dist release format setup lock clean

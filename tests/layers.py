@@ -1,15 +1,16 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run the test layers: the named ones in sequence, or all of them in parallel lanes with a summary table.
+"""Run the test layers: the named ones in sequence, or those of a target in parallel lanes.
 
     python tests/layers.py lint                        # one layer, with its output unchanged
-    python tests/layers.py                             # the layers of `make test`, each line prefixed with its layer
+    python tests/layers.py                             # the layers of `make test`, with a row and a log for each
+    python tests/layers.py --rest                      # those of `make test-rest`
     python tests/layers.py --all                       # those of `make test-all`
     python tests/layers.py --parallel unit-1 unit-2    # these layers, in the same way
 
-The table shows the wall time and the CPU time of each layer. Without names, a layer that cannot run on this machine is
-skipped, and the lines after the table say what it needs.
+A row has the wall time and the CPU time of its layer. Without names, a layer that cannot run on this machine is
+skipped, and the last lines say what it needs.
 
 The exit code is 0 when every layer passed or was skipped, 1 when one failed, 130 when interrupted.
 """
@@ -17,7 +18,6 @@ The exit code is 0 when every layer passed or was skipped, 1 when one failed, 13
 from __future__ import annotations
 
 import os
-import re
 import shlex
 import signal
 import subprocess
@@ -25,13 +25,14 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, field
 from pathlib import Path
+from typing import TextIO
 
 from lab.binaries import missing_vault
 from lab.cache import cache_directory
 from lab.debian import missing_sandbox
 from lab.hosts import missing_hosts
+from tools.layer_results import HEADER, LOGS, Outcome, format_progress, format_result, format_total
 
 TESTS = Path(__file__).resolve().parent
 ROOT = TESTS.parent
@@ -40,7 +41,8 @@ PYTHON = str(BIN / "python")
 PYTEST = [PYTHON, "-m", "pytest"]
 # No unit test reads the log, and the plugin that captures it takes time in each of thousands of tests.
 UNIT_TESTS = [*PYTEST, "-p", "no:logging"]
-QUICK_UNIT_TESTS = [*UNIT_TESTS, "--quiet", "-m", "not (slow or hypothesis)"]
+SLOW = "slow or hypothesis"
+QUICK_UNIT_TESTS = [*UNIT_TESTS, "--quiet", "--tb=short", "-m", f"not ({SLOW})"]
 FIRST_HALF = (
     "unit/backup",
     "unit/catalog",
@@ -58,8 +60,10 @@ Two runs of pytest are faster than xdist, because each xdist worker collects all
 Command = list[str]
 """A program and its arguments, run at the root of the checkout."""
 
-MAX_REASONS, REASON_LINES = 3, 9
-"""Number of failures of a layer that are repeated after the table, and number of lines for each."""
+QUICK_FAILURE_LINES, FAILURE_LINES = 50, 600
+"""Lines that `make test` and the other targets show of a failed command. A CI server may not keep the logs."""
+
+PROGRESS_SECONDS = 20
 
 CPU_TIME = str(TESTS / "tools" / "cpu_time.py")
 
@@ -67,7 +71,7 @@ DRILLS = "tests/integration/test_dr_drill.py"
 """A layer of its own, because it takes minutes and mostly waits."""
 
 FAILOVER = "tests/sites/test_smallest_estate.py"
-"""The only test of two sites that is short enough for `make test`."""
+"""The only test of two sites that is short enough for `make test-rest`."""
 
 SCENARIO_LAYERS = {"default": "molecule-vault", "protect": "molecule-vault", "monitoring": "molecule-alerts"}
 """The longest Molecule scenarios have their own layers, so that they run beside the others."""
@@ -76,17 +80,6 @@ MEMORY_DIRECTORY, MIN_FREE_BYTES = "/dev/shm", 8 << 30
 
 STOP_GRACE = 20.0
 """Seconds between the signals SIGINT, SIGTERM and SIGKILL to a layer that has to stop."""
-
-
-def _lint() -> list[Command]:
-    return [
-        ["ruff", "check", "."],
-        ["ruff", "format", "--check", "."],
-        ["mypy", "--package=ansible_collections.custodes.security_dr.plugins"],
-        ["ansible-lint"],
-        [PYTHON, "-m", "tools.alert_rules"],
-        [PYTHON, "-m", "tools.reference", "--check"],
-    ]
 
 
 def _first_half() -> list[str]:
@@ -113,10 +106,21 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "unit-1": lambda: [[*QUICK_UNIT_TESTS, *_first_half()]],
     "unit-2": lambda: [[*QUICK_UNIT_TESTS, "tests/unit", *(f"--ignore={path}" for path in _first_half())]],
     "unit-all": lambda: [[*UNIT_TESTS, "tests/unit"]],
-    "lint": _lint,
+    "unit-slow": lambda: [[*UNIT_TESTS, "tests/unit", "-m", SLOW]],
+    "ruff": lambda: [["ruff", "check", "."], ["ruff", "format", "--check", "."]],
+    "mypy": lambda: [["mypy", "--package=ansible_collections.custodes.security_dr.plugins"]],
+    "modules": lambda: [
+        [*PYTEST, "--verbose", "--tb=short", "tests/integration", "-m", "quick and not (vault or extra)"]
+    ],
+    "demo": lambda: [[PYTHON, "-m", "demo"]],
+    "lint": lambda: [
+        ["ansible-lint"],
+        [PYTHON, "-m", "tools.alert_rules"],
+        [PYTHON, "-m", "tools.reference", "--check"],
+    ],
     "docs": lambda: [[PYTHON, "-m", "tools.artefact"], [PYTHON, "-m", "tools.docs"], [*PYTEST, "tests/docsite"]],
     "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
-    "integration": lambda: _integration("not (vault or extra)", 4, f"--ignore={DRILLS}"),
+    "integration": lambda: _integration("not (quick or vault or extra)", 4, f"--ignore={DRILLS}"),
     "integration-vault": lambda: _integration("(vault or both_products) and not extra", 2),
     "integration-extra": lambda: _integration("extra and not (vault or weekly)", 3),
     "integration-extra-vault": lambda: _integration("extra and (vault or both_products) and not weekly", 2),
@@ -144,12 +148,15 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "rebuild-vault": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_vault.py", "tests/rebuild/test_packaged.py"]],
     "upgrade": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_upgrade.py"]],
     "controllers": lambda: [[*PYTEST, "--verbose", "tests/controllers"]],
+    "regressions": lambda: [[PYTHON, "-m", "histories", "--regressions", "--shrink=0", "--jobs=3"]],
     "other-servers": lambda: [[*PYTEST, "--verbose", "tests/compat/test_other_servers.py"]],
     "oldest-ansible": lambda: [[PYTHON, "-m", "matrix", "oldest"]],
     "newest-ansible": lambda: [[PYTHON, "-m", "matrix", "newest"]],
 }
 
 SERVERS = {
+    "modules": "openbao",
+    "demo": "openbao",
     "integration": "openbao",
     "integration-vault": "vault",
     "integration-extra": "openbao",
@@ -179,107 +186,66 @@ NEEDS: dict[str, list[Callable[[], str]]] = {
         for layer in ("failover", "fleet", "molecule", "molecule-alerts", "sites", "rebuild", "controllers")
     },
     **{layer: [missing_hosts, missing_vault] for layer in ("molecule-vault", "sites-vault", "rebuild-vault")},
+    "regressions": [missing_sandbox, missing_vault],
     "oldest-ansible": [missing_sandbox, missing_vault],
     "newest-ansible": [missing_vault],
 }
 """Each function returns what this machine lacks for the layer, or ""."""
 
 PORT_RANGES = {
-    **dict.fromkeys(("integration", "logs"), 0),
+    **dict.fromkeys(("modules", "integration", "logs"), 0),
     **dict.fromkeys(("integration-vault", "integration-extra-vault"), 4),
-    **dict.fromkeys(("failover", "pki"), 6),
+    **dict.fromkeys(("demo", "failover", "pki"), 6),
     **dict.fromkeys(("sites-vault", "rebuild-vault", "upgrade", "controllers", "variations-sites-vault"), 7),
     **dict.fromkeys(("molecule-alerts", "drills", "other-servers", "oldest-ansible", "newest-ansible", "molecule"), 8),
     **dict.fromkeys(("molecule-vault", "variations-molecule"), 9),
-    **dict.fromkeys(("integration-extra", "variations"), 11),
+    **dict.fromkeys(("integration-extra", "regressions", "variations"), 11),
 }
 """Number of the first port range of each layer, see `lab.processes`. The other layers use range 10.
 
 Each xdist worker takes one range. Only the layers of one lane share ranges.
 """
 
+# The lanes of `make test`, with the quickest results first. The demo runs a real assessment, protection and recovery,
+# and fails unless the secrets are back.
+QUICK_LANES: list[list[str]] = [
+    ["ruff", "unit-1", "demo"],
+    ["unit-2", "mypy", "modules"],
+]
+# The lanes of `make test-rest`.
 # There are more lanes than cores, because a lane often waits for servers and hosts. Even more lanes would be slower:
 # idle servers use CPU time for as long as their test runs. Layers that need only CPU time run with nice, see
 # `LOW_PRIORITY`. Benchmarks are not included: `make bench` needs an idle machine.
-LANES: list[list[str]] = [
+REST_LANES: list[list[str]] = [
     ["integration"],
     ["molecule-alerts", "drills", "molecule"],
     ["molecule-vault"],
-    ["unit-all", "integration-vault"],
+    ["unit-slow", "integration-vault"],
     ["failover", "fleet", "lint"],
     ["sanity"],
 ]
 # The lanes of `make test-all`. pki is a weekly job of its own, because it first compiles SPIRE.
 ALL_LANES: list[list[str]] = [
-    ["integration-extra"],
+    ["integration-extra", "regressions"],
     [
         *("logs", "oldest-ansible", "newest-ansible", "other-servers"),
-        *("molecule-alerts", "molecule", "drills", "integration"),
+        *("molecule-alerts", "molecule", "drills", "modules", "integration"),
     ],
-    ["rebuild", "sites", "failover", "fleet"],
+    ["rebuild", "sites", "failover", "fleet", "demo"],
     ["controllers", "rebuild-vault", "sites-vault"],
     ["unit-all", "integration-extra-vault", "molecule-vault", "integration-vault"],
-    ["lint", "sanity", "docs"],
+    ["ruff", "mypy", "lint", "sanity", "docs"],
 ]
 LOW_PRIORITY = {"lint", "sanity", "docs"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
 NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 10 "$@"', "sh"]
 PYTEST_LAYERS = {
-    *("unit-1", "unit-2", "unit-all"),
+    *("unit-1", "unit-2", "unit-slow", "unit-all", "modules"),
     *("integration", "integration-vault", "integration-extra", "integration-extra-vault"),
     *("drills", "failover", "pki", "month", "kubernetes", "logs", "sites", "sites-vault", "other-servers"),
     *("rebuild", "rebuild-vault", "upgrade", "controllers", "fleet"),
     *("variations", "variations-sites", "variations-sites-vault"),
 }
-
-
-@dataclass
-class Outcome:
-    """The outcome of a layer.
-
-    Attributes:
-        result: ok, skipped, failed, stopped or not run.
-        seconds: wall time.
-        cpu: CPU time in seconds, of every process that the layer started.
-    """
-
-    layer: str
-    result: str
-    seconds: float = 0.0
-    cpu: float = 0.0
-    output: list[str] = field(default_factory=list)
-
-    @property
-    def has_failed(self) -> bool:
-        return self.result not in ("ok", "skipped")
-
-    def list_needs(self) -> list[str]:
-        """Return the distinct reasons for which the layer, or a part of it, was skipped."""
-        reasons = re.findall(
-            r"(?m)^(?:SKIPPED \[\d+\] \S+|Skipping (?:layer|scenario|check) \S+) (.+)", "".join(self.output)
-        )
-        if self.result != "skipped" and os.geteuid():
-            # Hundreds of tests need root, for a dozen reasons.
-            reasons = ["it needs root" if "root" in one.split() else one for one in reasons]
-        return list(dict.fromkeys(reasons))
-
-    def summary(self) -> str:
-        """Return the test counts of pytest's last summary line, or else the number of skipped tests or scenarios."""
-        for line in reversed(self.output):
-            if match := re.search(r"((?:\d+ [a-z]+, )*\d+ (?:passed|failed|skipped|errors?)\b.*?) in [\d.]+s", line):
-                return match.group(1)
-        skips = re.compile(r"Skipping (sanity test|scenario|check) ")
-        skipped = sum(bool(skips.search(line)) for line in self.output)
-        return f"{skipped} skipped" if skipped else ""
-
-    def reasons(self) -> list[str]:
-        """Return the lines of the last failures. They are printed at the end, as CI may show only the end of a log."""
-        failures = re.compile(r"fatal: \[|^FAILED |^ERROR[ :]|^E  |: error: |exit code \d+: ")
-        failure_lines = [number for number, line in enumerate(self.output) if failures.search(line)]
-        line_numbers = sorted(
-            {number + offset for number in failure_lines[-MAX_REASONS:] for offset in range(REASON_LINES)}
-        )
-        return [self.output[number][:300] for number in line_numbers if number < len(self.output)]
 
 
 class Runner:
@@ -290,28 +256,30 @@ class Runner:
         self._running: set[subprocess.Popen[str]] = set()
         self._stopped = threading.Event()
 
-    def run(self, layer: str, *, marked: bool) -> Outcome:
-        """Run all commands of a layer, even if one of them fails.
+    def run(self, outcome: Outcome, log: TextIO | None = None) -> bool:
+        """Run all commands of a layer, even if one of them fails. Return True if all passed.
 
-        With `marked`, prefix each line of the output with the name of the layer, and keep the output.
+        With a `log`, the output goes there and into `outcome`, and not to the terminal.
         """
         started = time.monotonic()
-        outcome = Outcome(layer, "ok")
-        commands = LAYERS[layer]()
+        outcome.result = "running"
+        commands = LAYERS[outcome.layer]()
         if not commands:
-            self._write(outcome, "the layer has no commands", marked=marked)
-            outcome.result = "failed"
+            _write(outcome, "the layer has no commands", log)
+            outcome.failures.append(outcome.output)
         for command in commands:
-            self._write(outcome, "+ " + shlex.join(command).replace(f"{ROOT}/", ""), marked=marked)
-            code = self._execute(command, outcome, marked=marked, polite=marked and layer in LOW_PRIORITY)
-            if code != 0:
-                self._write(outcome, f"exit code {code}: {Path(command[0]).name}", marked=marked)
-                outcome.result = "failed"
+            first_line = len(outcome.output)
+            _write(outcome, "+ " + shlex.join(command).replace(f"{ROOT}/", ""), log)
+            code = self._execute(command, outcome, log)
             if self._stopped.is_set():
                 outcome.result = "stopped"
-                break
+                return False
+            if code != 0:
+                _write(outcome, f"exit code {code}: {Path(command[0]).name}", log)
+                outcome.failures.append(outcome.output[first_line:])
         outcome.seconds = time.monotonic() - started
-        return outcome
+        outcome.result = "failed" if outcome.failures else "ok"
+        return not outcome.failures
 
     def stop(self) -> None:
         """Interrupt all layers, so that tests stop their servers. Terminate, then kill those that do not end."""
@@ -331,15 +299,15 @@ class Runner:
                 except ProcessLookupError:
                     continue
 
-    def _execute(self, command: Command, outcome: Outcome, *, marked: bool, polite: bool) -> int:
+    def _execute(self, command: Command, outcome: Outcome, log: TextIO | None) -> int:
         with self._lock:
             if self._stopped.is_set():
                 return 130
-            process, cpu = _start(outcome.layer, command, marked=marked, polite=polite)
+            process, cpu = _start(outcome.layer, command, in_lane=log is not None)
             self._running.add(process)
         try:
             for line in process.stdout or ():
-                self._write(outcome, line.rstrip("\n"), marked=True)
+                _write(outcome, line.rstrip("\n"), log)
             code = process.wait()
             with os.fdopen(cpu) as cpu_file:
                 outcome.cpu += float(cpu_file.read() or 0)
@@ -350,11 +318,10 @@ class Runner:
                 with self._lock:
                     self._running.discard(process)
 
-    def _write(self, outcome: Outcome, line: str, *, marked: bool) -> None:
-        outcome.output.append(f"{line}\n")
-        with self._lock:
-            sys.stdout.write(f"[{outcome.layer}] {line}\n" if marked else f"{line}\n")
-            sys.stdout.flush()
+
+def _write(outcome: Outcome, line: str, log: TextIO | None) -> None:
+    outcome.output.append(line)
+    print(line, file=log, flush=True)
 
 
 def _memory_tmpdir() -> dict[str, str]:
@@ -366,7 +333,7 @@ def _memory_tmpdir() -> dict[str, str]:
     return {"TMPDIR": MEMORY_DIRECTORY} if is_usable else {}
 
 
-def _start(layer: str, command: Command, *, marked: bool, polite: bool) -> tuple[subprocess.Popen[str], int]:
+def _start(layer: str, command: Command, *, in_lane: bool) -> tuple[subprocess.Popen[str], int]:
     """Start a command. Return the process, and a descriptor that gives its CPU seconds after its end."""
     environment = {
         **os.environ,
@@ -377,7 +344,7 @@ def _start(layer: str, command: Command, *, marked: bool, polite: bool) -> tuple
         "LC_ALL": "C.UTF-8",
         "MYPYPATH": str(ROOT / ".venv" / "collections"),
         # mypy compares the content of each file with its cache, so all checkouts can share one.
-        **({"MYPY_CACHE_DIR": str(cache_directory() / "mypy")} if layer == "lint" else {}),
+        **({"MYPY_CACHE_DIR": str(cache_directory() / "mypy")} if layer == "mypy" else {}),
         # Keeps the files of the tools out of the developer's ~/.ansible.
         "ANSIBLE_HOME": str(ROOT / ".venv" / "ansible-home"),
         "LAB_PORT_RANGE": str(PORT_RANGES.get(layer, 10)),
@@ -385,15 +352,15 @@ def _start(layer: str, command: Command, *, marked: bool, polite: bool) -> tuple
         **({"LAB_SERVER": SERVERS[layer]} if layer in SERVERS else {}),
         **({"LAB_EXTRA": LAB_EXTRA[layer]} if layer in LAB_EXTRA else {}),
     }
-    nice = NICE if polite else []
+    nice = NICE if in_lane and layer in LOW_PRIORITY else []
     read, write = os.pipe()
     process = subprocess.Popen(
         [PYTHON, "-I", CPU_TIME, str(write), *nice, *command],
         cwd=ROOT,
         env=environment,
         stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE if marked else None,
-        stderr=subprocess.STDOUT if marked else None,
+        stdout=subprocess.PIPE if in_lane else None,
+        stderr=subprocess.STDOUT if in_lane else None,
         text=True,
         errors="replace",
         start_new_session=True,
@@ -405,59 +372,50 @@ def _start(layer: str, command: Command, *, marked: bool, polite: bool) -> tuple
 
 def run_named(runner: Runner, layers: list[str]) -> bool:
     """Run the layers in this order until one fails. Return True if all passed."""
-    return all(runner.run(layer, marked=False).result == "ok" for layer in layers)
+    return all(runner.run(Outcome(layer)) for layer in layers)
 
 
 def run_lanes(runner: Runner, lanes: list[list[str]], *, may_skip: bool) -> bool:
-    """Run the lanes side by side and print the table. Return True if all layers passed."""
+    """Run the lanes side by side, and print the result of each layer when it ends. Return True if all passed."""
     started = time.monotonic()
-    outcomes = {layer: Outcome(layer, "not run") for layers in lanes for layer in layers}
+    outcomes = {layer: Outcome(layer) for layers in lanes for layer in layers}
+    failure_lines = QUICK_FAILURE_LINES if lanes is QUICK_LANES else FAILURE_LINES
 
     def lane(layers: list[str]) -> None:
         for layer in layers:
+            outcome = outcomes[layer]
             needs = [find() for find in NEEDS.get(layer, ()) if may_skip]
-            lines = [f"Skipping layer {layer}: {need}\n" for need in needs if need]
-            outcomes[layer] = Outcome(layer, "skipped", output=lines) if lines else runner.run(layer, marked=True)
+            if any(needs):
+                outcome.result = "skipped"
+                outcome.output = [f"Skipping layer {layer}: {need}" for need in needs if need]
+            else:
+                with (ROOT / outcome.log).open("w", encoding="utf-8") as log:
+                    runner.run(outcome, log)
+            _show(format_result(outcome, failure_lines))
 
+    (ROOT / LOGS).mkdir(parents=True, exist_ok=True)
+    _show(f"Running {len(outcomes)} layers. Their output goes to {LOGS}.\n{HEADER}")
     threads = [threading.Thread(target=lane, args=(layers,), daemon=True) for layers in lanes]
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join()
-
-    ordered = [outcomes[layer] for layer in LAYERS if layer in outcomes]
-    for outcome in ordered:
-        if outcome.has_failed:
-            print(
-                f"\n===== {outcome.layer}: {outcome.result}, its whole output =====\n{''.join(outcome.output)}", end=""
-            )
-    print(f"\n{'layer':<23} {'result':<8} {'seconds':>8} {'CPU min':>8}  summary")
-    for outcome in ordered:
-        timings = f"{outcome.seconds:>8.1f} {outcome.cpu / 60:>8.1f}"
-        print(f"{outcome.layer:<23} {outcome.result:<8} {timings}  {outcome.summary()}".rstrip())
-    cpu = sum(outcome.cpu for outcome in ordered)
-    print(f"{'total':<23} {'':<8} {time.monotonic() - started:>8.1f} {cpu / 60:>8.1f}")
-    _print_needs(ordered)
-    for outcome in ordered:
-        if outcome.has_failed:
-            print(f"{outcome.layer}, its last failures:\n{''.join(outcome.reasons()).strip()}")
-    return not any(outcome.has_failed for outcome in ordered)
+        while thread.is_alive():
+            # The pauses grow, so that a slow machine does not print many more lines.
+            thread.join(max(PROGRESS_SECONDS, (time.monotonic() - started) / 8))
+            if thread.is_alive():
+                _show(format_progress(list(outcomes.values()), time.monotonic() - started))
+    _show(format_total(list(outcomes.values()), time.monotonic() - started))
+    return not any(outcome.has_failed for outcome in outcomes.values())
 
 
-def _print_needs(outcomes: list[Outcome]) -> None:
-    layers: dict[str, list[str]] = {}
-    for outcome in outcomes:
-        for need in outcome.list_needs():
-            layers.setdefault(need, []).append(
-                outcome.layer if outcome.result == "skipped" else f"a part of {outcome.layer}"
-            )
-    for need, names in layers.items():
-        print(f"Skipped {', '.join(names)}: {need}")
+def _show(text: str) -> None:
+    """Print with one write, because several threads print."""
+    print(f"{text}\n", end="", flush=True)
 
 
 def main(arguments: list[str]) -> int:
     """Run the layers named in `arguments`, or all layers. Return the exit code."""
-    names = [name for name in arguments if name not in ("--parallel", "--all")]
+    names = [name for name in arguments if name not in ("--parallel", "--rest", "--all")]
     unknown = [name for name in names if name not in LAYERS]
     if unknown:
         print(f"unknown layer: {', '.join(unknown)}. The layers are: {', '.join(LAYERS)}", file=sys.stderr)
@@ -466,7 +424,7 @@ def main(arguments: list[str]) -> int:
     # children would inherit that. Tests could then not be interrupted, and would not stop their servers.
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, signal.default_int_handler)
-    lanes = LANES
+    lanes = REST_LANES if "--rest" in arguments else QUICK_LANES
     if "--all" in arguments:
         os.environ["LAB_EXTRA"] = "1"
         lanes = ALL_LANES

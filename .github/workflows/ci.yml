@@ -24,7 +24,7 @@ jobs:
       matrix:
         command: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["test-all", "variations", "histories", "compat", "compat ONLY=repetitions", "matrix", "kubernetes", "pki", "demo"]' || '["test", "demo"]') }}
+          && '["test-all", "variations", "histories", "compat", "compat ONLY=repetitions", "matrix", "kubernetes", "pki"]' || '["test", "test-rest"]') }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
         with:

@@ -36,11 +36,13 @@ def judge(history, runs):
 def main():
     parser = argparse.ArgumentParser(prog="histories", description=__doc__)
     parser.add_argument("--only", help="names of regression histories, or texts of histories, separated by commas")
+    parser.add_argument("--regressions", action="store_true", help="play only the regression histories")
     parser.add_argument("--seed", default="1")
     parser.add_argument("--shrink", type=int, default=LENGTH, help="the most runs that shorten a failed history")
     parser.add_argument("--jobs", type=int, default=5, choices=range(1, 9))
     options = parser.parse_args()
-    names = options.only.split(",") if options.only else [*REGRESSIONS, *generate(options.seed)]
+    generated = [] if options.only or options.regressions else generate(options.seed)
+    names = options.only.split(",") if options.only else [*REGRESSIONS, *generated]
     histories = [REGRESSIONS.get(name.strip(), name) for name in names]
     try:
         for history in histories:

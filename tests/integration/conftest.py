@@ -54,7 +54,7 @@ SLOWEST_TEST_FILES = (
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    """With `both_products(extra_on_vault=True)`, `make test` runs a test on OpenBao, and `make test-all` on both."""
+    """With `both_products(extra_on_vault=True)`, CI runs a test on OpenBao, and `make test-all` on both."""
     marker = item.get_closest_marker("both_products")
     if marker and marker.kwargs.get("extra_on_vault") and os.environ.get("LAB_SERVER") == "vault":
         item.add_marker(pytest.mark.extra)
@@ -73,9 +73,11 @@ def pytest_runtest_setup(item):
             pytest.skip(f"needs {product}: set LAB_SERVER={marker}")
 
 
-@pytest.fixture(scope="session", autouse=True)
-def _sandbox():
+@pytest.fixture(scope="module", autouse=True)
+def _sandbox(request):
     """Without bubblewrap, an isolated node behaves differently, so a result would depend on the order of the tests."""
+    if request.node.get_closest_marker("quick"):
+        return
     if missing := missing_sandbox():
         pytest.skip(missing)
 

@@ -19,6 +19,8 @@ from integration.run_ansible import Ansible, check_and_apply_twice, task
 from lab import Lab
 from lab.vault import VaultCluster
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def server(lab: Lab, tmp_path: Path) -> Iterator[VaultCluster]:

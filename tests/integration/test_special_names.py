@@ -22,6 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.survey import Survey
 from lab.processes import wait_for
 
+pytestmark = pytest.mark.quick
+
 NAMES = ["a", "a#b", "a?b", "a%", "a%2Fb", "a/b", "a%23b", "a b", "a%20b", "a+b", "a;b", "ä€", "%2e%2e"]
 MOUNTS = {KV1: "kv#1", KV2: "kv%32"}
 

@@ -22,6 +22,8 @@ from lab.processes import wait_for
 from lab.seed import Seed, enable_userpass
 from lab.vault import VaultCluster
 
+pytestmark = pytest.mark.quick
+
 WRONG_TOKEN = "hvs.CAESIJnot-a-token-of-this-cluster"
 
 

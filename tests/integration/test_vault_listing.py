@@ -14,6 +14,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.listing
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.survey import Survey
 from lab.processes import wait_for
 
+pytestmark = pytest.mark.quick
+
 NAMES = ["a", "a-b", "a/", "b c+&", "\u00e4"]
 SECRET_IDS = "auth/listing/role/app/secret-id"
 

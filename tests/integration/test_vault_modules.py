@@ -22,6 +22,8 @@ from lab.processes import free_port, wait_for
 from lab.seed import Seed
 from lab.vault import VaultCluster, VaultNode
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def fresh(lab: Lab, tmp_path: Path) -> Iterator[VaultCluster]:

@@ -23,7 +23,7 @@ from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.vault import VaultCluster
 
-pytestmark = pytest.mark.both_products
+pytestmark = [pytest.mark.both_products, pytest.mark.quick]
 
 
 @pytest.fixture(scope="module")

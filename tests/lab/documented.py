@@ -45,7 +45,7 @@ _SEPARATORS = {"|", "||", "&&", ";", "&"}
 _SUBCOMMAND = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 
-# `make test` does not download these programs.
+# `make test-rest` does not download these programs.
 EXTRA_PROGRAMS = {program.name: program for program in (KUBECTL, HELM)}
 _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
 

@@ -106,6 +106,7 @@ def _copy_pages(pages: Path) -> None:
         if (
             name.parts[0] in ("docs", "manifests", "playbooks")
             or name.match("roles/*/README.md")
+            or name.match("tests/README.md")
             or name.match("roles/*/meta/argument_specs.yml")
             or str(name) in TOP_LEVEL_PAGES
         ):
@@ -114,7 +115,7 @@ def _copy_pages(pages: Path) -> None:
     for page in pages.rglob("*.md"):
         # Pygments takes HCL for Terraform, and cannot read Vault's policies.
         page.write_text(page.read_text().replace("```hcl", "```text"))
-    for page in [*pages.glob("docs/runbooks/alerts/*.md"), *pages.glob("roles/*/README.md")]:
+    for page in [*pages.glob("docs/runbooks/alerts/*.md"), *pages.glob("roles/*/README.md"), pages / "tests/README.md"]:
         # An index links to these pages. They would make the menu too long.
         page.write_text(f"---\norphan: true\n---\n{page.read_text()}")
     with (pages / "docs" / "README.md").open("a") as start_page:
