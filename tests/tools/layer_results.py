@@ -107,7 +107,7 @@ def _select_failure(output: list[str], limit: int) -> list[str]:
     # A scenario also has tasks that are expected to fail, so only the last one is the cause.
     of_ansible = [number for number, line in enumerate(output) if _ANSIBLE_FAILURE.search(line)]
     [start] = of_pytest[:1] or of_ansible[-1:] or [0]
-    lines = output[start:]
+    lines = [line for line in output[start:] if not line.startswith("SKIPPED ")]
     if len(lines) <= limit:
         return lines
     half = limit // 2

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import grp
 import os
 import pwd
 from pathlib import Path
@@ -42,6 +43,7 @@ def run(
         "vault_server_config",
         program=str(tmp_path / "vault"),
         user=pwd.getpwuid(owner[0]).pw_name,
+        group=grp.getgrgid(owner[1]).gr_name,
         config_file=str(tmp_path / "etc/vault.hcl"),
         config="ui = false\n",
         validation_config="ui = false\n",
