@@ -41,6 +41,7 @@ build_ignore:
   - ansible.cfg
   - build
   - changelogs/.plugin-cache.yaml
+  - extensions
   - host-detection-rollout
   - host-assessment.*
   - monitoring-assessment.*

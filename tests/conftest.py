@@ -13,13 +13,10 @@ import os
 import re
 import sys
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 
-import botocore.hooks
-import botocore.session
 import pytest
-import yaml
-from hypothesis import settings
 
 TESTS = Path(__file__).resolve().parent
 ROOT = TESTS.parent
@@ -27,14 +24,15 @@ ROOT = TESTS.parent
 
 def _collections_path() -> Path:
     """Return a collections directory that links to this checkout: the one in .venv, or a temporary one."""
-    in_venv = ROOT / ".venv" / "collections"
-    if (in_venv / "ansible_collections" / "custodes" / "security_dr").resolve() == ROOT:
-        return in_venv
+    from lab.installation import COLLECTIONS, link_checkout
+
+    # The checkout may be read-only.
+    with suppress(OSError):
+        link_checkout(COLLECTIONS)
+        return COLLECTIONS
     temp_dir = tempfile.TemporaryDirectory(prefix="custodes-collections-")
     atexit.register(temp_dir.cleanup)
-    namespace = Path(temp_dir.name, "ansible_collections", "custodes")
-    namespace.mkdir(parents=True)
-    (namespace / "security_dr").symlink_to(ROOT)
+    link_checkout(Path(temp_dir.name))
     return Path(temp_dir.name)
 
 
@@ -46,7 +44,37 @@ def _prepend_import_path(*directories: Path) -> None:
     os.environ["PYTHONPATH"] = os.pathsep.join([*names, inherited] if inherited else names)
 
 
-_prepend_import_path(_collections_path(), TESTS)
+def _require_packages() -> None:
+    """Exit if a package is missing. For any other exception in this file, pytest prints a traceback."""
+    from lab.installation import missing_packages
+
+    if missing := missing_packages():
+        sys.exit(missing)
+
+
+def _configure_libraries() -> None:
+    import botocore.hooks
+    import botocore.session
+    import yaml
+    from hypothesis import settings
+
+    # Tests have no deadline, and CI generates the same examples in every run.
+    # `make test-all` tries four times as many.
+    examples = 100 if os.environ.get("LAB_EXTRA") == "1" else 25
+    settings.register_profile("custodes", deadline=None, derandomize=bool(os.environ.get("CI")), max_examples=examples)
+    settings.load_profile("custodes")
+
+    # Otherwise, each S3 client parses the description of the API again, which takes 0.1 s of CPU time.
+    botocore.session.create_loader = functools.cache(botocore.session.create_loader)
+    # Each session also translates the same hundreds of event names again. With this, all sessions share one cache.
+    botocore.hooks.EventAliaser._alias_event_name = botocore.hooks.EventAliaser(None)._alias_event_name
+    # The C parser is ten times as fast.
+    yaml.SafeLoader = yaml.CSafeLoader
+
+
+_prepend_import_path(TESTS)
+_require_packages()
+_prepend_import_path(_collections_path())
 
 # Importing an installed copy of the collection would silently test the wrong code.
 _import_paths = {
@@ -66,18 +94,7 @@ for _name in [name for name in os.environ if name.startswith(("AWS_", "BAO_", "V
 if not re.fullmatch(r"[\w/.-]{1,30}", tempfile.gettempdir(), re.ASCII):
     os.environ["TMPDIR"] = tempfile.tempdir = "/tmp"
 
-# Tests have no deadline, and CI generates the same examples in every run.
-# `make test-all` tries four times as many.
-_examples = 100 if os.environ.get("LAB_EXTRA") == "1" else 25
-settings.register_profile("custodes", deadline=None, derandomize=bool(os.environ.get("CI")), max_examples=_examples)
-settings.load_profile("custodes")
-
-# Otherwise, each S3 client parses the description of the API again, which takes 0.1 s of CPU time.
-botocore.session.create_loader = functools.cache(botocore.session.create_loader)
-# Each session also translates the same hundreds of event names again. With this, all sessions share one cache.
-botocore.hooks.EventAliaser._alias_event_name = botocore.hooks.EventAliaser(None)._alias_event_name
-# The C parser is ten times as fast.
-yaml.SafeLoader = yaml.CSafeLoader
+_configure_libraries()
 
 
 @pytest.hookimpl(wrapper=True)

@@ -5,6 +5,5 @@
   gather_facts: false
   tasks:
     - name: Stop the hosts and servers of the scenario
-      ansible.builtin.command:
-        argv: ["{{ ansible_playbook_python }}", -m, lab.molecule, down, "{{ lookup('ansible.builtin.env', 'MOLECULE_SCENARIO_NAME') }}"]
-      changed_when: true
+      lab_scenario:
+        state: down

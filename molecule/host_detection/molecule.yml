@@ -1,39 +1,5 @@
 ---
-# Run `make molecule`. Or activate .venv and run `molecule COMMAND --scenario-name=host_detection`,
-# where COMMAND is test, converge, verify, `login --host app-1` or destroy.
-# tests/lab/molecule.py creates the hosts and writes the inventory.
-prerun: false
-dependency:
-  enabled: false
-driver:
-  name: default
-ansible:
-  cfg:
-    defaults:
-      collections_path: ${MOLECULE_PROJECT_DIRECTORY}/.venv/collections
-      action_plugins: ${MOLECULE_PROJECT_DIRECTORY}/tests/lab/actions
-      interpreter_python: auto_silent
-      localhost_warning: false
-      callback_result_format: yaml
-      # Poll interval in seconds. The default polls ten times as often and uses a whole CPU core while a task waits.
-      internal_poll_interval: 0.01
-    ssh_connection:
-      pipelining: true
-      # Compression is off because the hosts are local. No terminal is allocated, because the raw module would then return CRLF line endings.
-      ssh_args: -o ControlMaster=auto -o ControlPersist=60s
-      usetty: false
-  env:
-    PYTHONPATH: ${MOLECULE_PROJECT_DIRECTORY}/tests
-  executor:
-    args:
-      ansible_playbook:
-        - --inventory=${MOLECULE_SCENARIO_DIRECTORY}/inventory/hosts.yml
-        - --inventory=${MOLECULE_PROJECT_DIRECTORY}/build/molecule-host_detection/inventory.json
-  playbooks:
-    create: ../default/create.yml
-    prepare: prepare.yml
-    converge: converge.yml
-    verify: verify.yml
-    destroy: ../default/destroy.yml
+# Deploys host detection, simulates an intruder, and assesses the hosts.
+# The shared settings are in extensions/molecule/config.yml.
 scenario:
-  test_sequence: [destroy, create, prepare, check, converge, idempotence, verify, destroy]
+  name: host_detection

@@ -33,7 +33,7 @@ from typing import Any
 from . import estate
 from .binaries import missing_vault, vault_binary
 from .fluent_bit import WHERE_FROM, fluent_bit_binary, portable_fluent_bit
-from .hosts import Hosts, agent_venv, debs, sweep, wheels
+from .hosts import Hosts, agent_venv, debs, missing_hosts, sweep, wheels
 from .lab import Lab
 from .loki import SIMULATION, loki_config, loki_description, real_loki
 from .pki import Authority, write_private
@@ -276,6 +276,8 @@ def _hold(name: str) -> None:
 
 
 def _up(name: str) -> None:
+    if missing := missing_hosts() or SCENARIOS[name].missing():
+        raise LabError(missing)
     directory = _directory(name)
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     log_file, inventory = directory / "hosts.log", directory / "inventory.json"

@@ -29,9 +29,11 @@ all:
     # The names of all webhooks, for lab_check_events.
     lab_webhook_names: [first, second, third, fourth]
     lab_hold_seconds: 5
+    lab_assessment: "{{ lookup('ansible.builtin.file', lab_directory ~ '/host-assessment.json') | from_json }}"
 fleet:
   vars:
     host_detection_rollout_directory: "{{ lab_directory }}/rollout"
+    host_detection_assess_directory: "{{ lab_directory }}"
     host_detection_infrastructure:
       timeout: 5
       log_store:

@@ -36,6 +36,25 @@
       lab_check_events:
         allowed_rules: []
 
+- name: Assess the hosts during the intrusion
+  ansible.builtin.import_playbook: ../../../playbooks/assess_hosts.yml
+  vars:
+    host_detection_hosts: fleet
+
+- name: Check the assessment, and remove the intruder
+  hosts: fleet
+  gather_facts: false
+  any_errors_fatal: true
+  become: true
+  tasks:
+    - name: Verify that the assessment has an open finding for each rule that the intruder has triggered
+      ansible.builtin.assert:
+        that: planted_rules is subset(open_findings | map(attribute='rule'))
+        fail_msg: "{{ lab_assessment | to_json }}"
+      vars:
+        planted_rules: "{{ planted.stdout | from_json | map(attribute='rule') }}"
+        open_findings: "{{ lab_assessment.findings | selectattr('state', 'eq', 'open') | selectattr('hosts', 'contains', inventory_hostname) }}"
+
     - name: Undo the intruder's changes
       ansible.builtin.raw: python3 /srv/lab/intruder.py remove
       changed_when: true

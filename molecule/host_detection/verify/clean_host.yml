@@ -1,4 +1,21 @@
 ---
+- name: Assess the hosts after the deployment
+  ansible.builtin.import_playbook: ../../../playbooks/assess_hosts.yml
+  vars:
+    host_detection_hosts: fleet
+
+- name: Check the assessment of clean hosts
+  hosts: localhost
+  gather_facts: false
+  tasks:
+    - name: Verify that every host is clean
+      ansible.builtin.assert:
+        that:
+          - lab_assessment.hosts | map(attribute='name') | sort == groups['fleet'] | sort
+          - lab_assessment.hosts | map(attribute='verdict') | unique == ['clean']
+          - lab_assessment.findings == []
+        fail_msg: "{{ lab_assessment | to_json }}"
+
 - name: Scan clean hosts
   hosts: fleet
   gather_facts: false

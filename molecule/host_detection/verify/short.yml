@@ -1,5 +1,5 @@
 ---
-# The part of long.yml that `make test` runs.
+# The part of long.yml that runs without LAB_EXTRA=1.
 - name: Verify that a clean host has no findings
   ansible.builtin.import_playbook: clean_host.yml
 

@@ -1,5 +1,5 @@
 ---
-# The part of long.yml that `make test` runs.
+# The part of long.yml that runs without LAB_EXTRA=1.
 - name: Test that a healthy system sends only the heartbeat
   ansible.builtin.import_playbook: healthy.yml
 
