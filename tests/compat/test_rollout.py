@@ -36,7 +36,6 @@ STEPS = [commands(step) for step in (EXAMPLE / "README.md").read_text().split("\
 PASSWORD = "lab"
 PACKAGES = ("prometheus", "prometheus-alertmanager", "prometheus-node-exporter", "prometheus-blackbox-exporter")
 PREPARE_HOST = """
-ip route del default
 cp /srv/files/ca.pem /usr/local/share/ca-certificates/lab.crt
 update-ca-certificates
 printf '[global]\\nno-index = true\\nfind-links = /srv/wheels\\n' > /etc/pip.conf

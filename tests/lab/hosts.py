@@ -31,6 +31,7 @@ from typing import Any
 
 from .cache import cache_directory, locked
 from .processes import LabError, UnavailableError, wait_for
+from .routes import keep_local, sweep_routes
 
 USER = "ops"
 """User for ssh, who can use sudo without a password."""
@@ -40,6 +41,7 @@ _UID = 59417
 _PACKAGES = {
     "podman": "podman netavark aardvark-dns fuse-overlayfs iptables",
     "runc": "runc",
+    "ip": "iproute2",
     "debootstrap": "debootstrap debian-archive-keyring",
     "ssh-keygen": "openssh-client",
     "zstd": "zstd",
@@ -116,6 +118,8 @@ class Host:
 class Hosts:
     """Context manager that creates a network with hosts, and removes them when it ends.
 
+    The network is internal: it has neither a default route nor NAT. To install packages, mount `debs` or `wheels`.
+    The hosts keep their IP and MAC addresses when they restart.
     If a run is killed, the next run removes the leftover hosts. Each run uses unique container names.
 
     Args:
@@ -123,8 +127,6 @@ class Hosts:
         names: names of the hosts.
         mounts: maps directories or files on the controller to their read-only mount points on every host.
         options: further options of `podman run`, such as capabilities and devices.
-        internal: whether the network has neither a default route nor NAT. Its hosts then keep their IP and MAC
-            addresses when they restart.
     """
 
     def __init__(
@@ -133,8 +135,6 @@ class Hosts:
         names: Sequence[str],
         mounts: Mapping[Path, str] | None = None,
         options: Sequence[str] = (),
-        *,
-        internal: bool = False,
     ) -> None:
         self.directory = directory
         self.key_file = directory / "ssh_key"
@@ -143,7 +143,6 @@ class Hosts:
         self._names = names
         self._mounts = dict(mounts or {})
         self._options = options
-        self._internal = internal
         self._host_numbers = itertools.count(11)
         self._run = f"custodes-{secrets.token_hex(3)}"
         self._owner = f"{os.getpid()}.{_started(os.getpid())}"
@@ -170,10 +169,11 @@ class Hosts:
         if not self.key_file.exists():
             _run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", self._run, "-f", str(self.key_file))
         self._mounts[self.key_file.with_suffix(".pub")] = "/etc/ssh/lab_keys"
-        podman("network", "create", f"--internal={self._internal}", "--label", f"{_LABEL}={self._owner}", self._run)
+        podman("network", "create", "--internal", "--label", f"{_LABEL}={self._owner}", self._run)
         (network,) = json.loads(podman("network", "inspect", self._run))
         self.gateway, self.subnet = network["subnets"][0]["gateway"], network["subnets"][0]["subnet"]
         self.bridge = network["network_interface"]
+        keep_local(self.subnet)
         for name in self._names:
             self.hosts.append(self._create(name, image, self._options))
         for host in self.hosts:
@@ -187,7 +187,7 @@ class Hosts:
         self.hosts = []
 
     def delete_hosts(self) -> None:
-        """Remove the hosts, and keep their network. In an internal network, later hosts get other addresses."""
+        """Remove the hosts, and keep their network. Later hosts get other addresses."""
         self._end_sessions()
         while self.hosts:
             self.delete(self.hosts[-1])
@@ -257,9 +257,8 @@ class Hosts:
         # AppArmor's profile for containers denies all mounts, and SELinux denies the read-only volumes.
         rights += ["--security-opt=apparmor=unconfined", "--security-opt=label=disable"]
         network = ["--network", self._run, "--network-alias", name, "--hostname", name]
-        if self._internal:
-            address = str(ipaddress.ip_network(self.subnet)[next(self._host_numbers)])
-            network += [f"--ip={address}", f"--mac-address={mac_address(address)}"]
+        address = str(ipaddress.ip_network(self.subnet)[next(self._host_numbers)])
+        network += [f"--ip={address}", f"--mac-address={mac_address(address)}"]
         # Without systemd, podman puts all containers into one cgroup. Together, they then get as little CPU time as one
         # session of the other tests, and a scan of 0.3 s takes 10 s.
         cgroup = [] if Path("/run/systemd/system").exists() else ["--cgroup-parent=/"]
@@ -267,8 +266,7 @@ class Hosts:
             *("run", "--detach", "--name", f"{self._run}-{name}", "--label", f"{_LABEL}={self._owner}"),
             *(*network, *cgroup, *rights, *options, *volumes, image),
         ).strip()
-        (container_info,) = json.loads(podman("inspect", container))
-        return Host(name, container, container_info["NetworkSettings"]["Networks"][self._run]["IPAddress"])
+        return Host(name, container, address)
 
 
 def podman(*arguments: str) -> str:
@@ -282,7 +280,7 @@ def as_root(*command: str) -> str:
 
 
 def mac_address(address: str) -> str:
-    """Return the MAC address of the host with this address in an internal network."""
+    """Return the MAC address of the host with this address."""
     return f"02:00:{ipaddress.ip_address(address).packed.hex(':')}"
 
 
@@ -352,11 +350,12 @@ def debs(*packages: str) -> Path:
 
 
 def sweep() -> None:
-    """Remove the hosts and networks of processes that have ended."""
+    """Remove the hosts, networks and routes of processes that have ended."""
     if shutil.which("podman", path=_PATH) is None:
         return  # Without podman, there are no hosts.
     with locked("hosts-sweep"):
         _remove(lambda owner: not _is_alive(owner))
+    sweep_routes()
 
 
 def host_image() -> str:

@@ -4,7 +4,8 @@
 """A real Kubernetes node: kubelet, containerd, kube-proxy and CoreDNS. It needs root.
 
 The node has its own network, mount and process namespaces, so it changes nothing on this machine except for one veth
-device. As with a real cluster, this machine can reach neither the pods nor the cluster DNS.
+device and the routes of routes.py. As with a real cluster, this machine can reach neither the pods nor the cluster DNS.
+The node has no default route, so its pods reach nothing beyond this machine.
 """
 
 from __future__ import annotations
@@ -27,11 +28,12 @@ from .binaries import Downloaded, binary, conda_python
 from .debian import debian_program
 from .pki import Authority
 from .processes import LabError, Server, free_port, wait_for
+from .routes import keep_local
 
 NAME = "lab-node"
 SERVICES = "198.19.0.0/24"
 """All addresses are in the range that RFC 2544 reserves for tests."""
-_PODS, _DNS = "198.19.128.0/20", "198.19.128.1"
+PODS, _DNS = "198.19.128.0/20", "198.19.128.1"
 _PACKAGE = "kubernetes-node=1.34.3=h6950dcc_0"
 KUBELET = Downloaded("kubelet", "kubelet", _PACKAGE, "2ad870ad8534b0060053fae12b24bd7983ca093ab445e1f8effb52b5cf0690d7")
 PROXY = Downloaded(
@@ -53,11 +55,12 @@ mount --make-rshared /
 until ip link set eth0 up 2>/dev/null; do sleep 0.1; done
 ip link set lo up
 ip address add "$NODE_ADDRESS/30" dev eth0
-ip route add default via "$HOST_ADDRESS"
+# A connection from the node needs a route before kube-proxy's rules translate its address.
+ip route add {SERVICES} via "$HOST_ADDRESS"
 containerd --config containerd.toml > containerd.log 2>&1 &
 until [ -e started ]; do sleep 0.1; done
 "$COREDNS" -conf Corefile > coredns.log 2>&1 &
-"$PROXY" --kubeconfig admin.kubeconfig --hostname-override {NAME} --cluster-cidr {_PODS} --conntrack-max-per-core 0 \\
+"$PROXY" --kubeconfig admin.kubeconfig --hostname-override {NAME} --cluster-cidr {PODS} --conntrack-max-per-core 0 \\
     --oom-score-adj 0 > kube-proxy.log 2>&1 &
 "$KUBELET" --config kubelet.json --kubeconfig admin.kubeconfig --hostname-override {NAME} --node-ip "$NODE_ADDRESS"
 """
@@ -164,6 +167,7 @@ class Node(NodeClient):
         number = free_port() % 16384
         self._device = f"custodes{number}"
         first = ipaddress.ip_address("198.18.0.0") + 4 * number
+        self._link = f"{first}/30"
         super().__init__(directory, str(first + 1))
         address = str(first + 2)
         containerd = debian_program("containerd", "containerd")
@@ -191,7 +195,7 @@ class Node(NodeClient):
             # Log the errors of kernel parameters and resource limits, instead of exiting.
             "featureGates": {"KubeletInUserNamespace": True},
         }
-        addresses = {"type": "host-local", "subnet": _PODS, "routes": [{"dst": "0.0.0.0/0"}]}
+        addresses = {"type": "host-local", "subnet": PODS, "routes": [{"dst": "0.0.0.0/0"}]}
         bridge = {"type": "bridge", "isGateway": True, "ipMasq": True, "hairpinMode": True, "ipam": addresses}
         files = {
             "kubelet.json": json.dumps(kubelet),
@@ -216,6 +220,7 @@ class Node(NodeClient):
 
     def connect(self) -> None:
         """Start containerd, and connect the node to this machine."""
+        keep_local(self._link, PODS, SERVICES)
         self.server.start()
         run("ip", "link", "add", self._device, "type", "veth", "peer", "name", "eth0", "netns", str(self.server.pid))
         run("ip", "address", "add", f"{self.host_address}/30", "dev", self._device)

@@ -158,8 +158,8 @@ def start_network(
 ) -> Iterator[tuple[Network, Hosts, Hosts]]:
     """Start `size` hosts in each site, and the router. Yield them with the hosts of site A and of site B."""
     with (
-        Hosts(directory, NAMES["a"][:size], mounts, internal=True) as a,
-        Hosts(directory, NAMES["b"][:size], mounts, internal=True) as b,
+        Hosts(directory, NAMES["a"][:size], mounts) as a,
+        Hosts(directory, NAMES["b"][:size], mounts) as b,
     ):
         router = b.add(ROUTER, _ROUTER_OPTIONS)
         routers = {"a": str(ipaddress.ip_network(a.subnet)[2]), "b": router.address}

@@ -389,7 +389,7 @@ def copy_collection(directory):
 def start_world(product, size, *, quick=True, kind=World):
     """Yield a world with an unprotected cluster. Without `quick`, the servers have their default timings."""
     select_server(product)
-    with Lab() as lab, Hosts(lab.directory / "hosts", [], internal=True) as network:
+    with Lab() as lab, Hosts(lab.directory / "hosts", []) as network:
         network.keep_gateway()
         lab.address = network.gateway
         world = kind(lab, network, quick=quick)
