@@ -37,13 +37,14 @@ def run(
     )
     owner = (os.geteuid(), os.getegid())
     monkeypatch.setattr(server_files.ServerFiles.__init__, "__defaults__", (owner,))
+    # The server's group has the name of its user, but a developer's group may have any name.
+    monkeypatch.setattr(grp, "getgrnam", lambda _name: grp.getgrgid(owner[1]))
     (tmp_path / "vault").touch()
     return Runner(
         capsys,
         "vault_server_config",
         program=str(tmp_path / "vault"),
         user=pwd.getpwuid(owner[0]).pw_name,
-        group=grp.getgrgid(owner[1]).gr_name,
         config_file=str(tmp_path / "etc/vault.hcl"),
         config="ui = false\n",
         validation_config="ui = false\n",
