@@ -345,6 +345,7 @@ def _start(layer: str, command: Command, *, in_lane: bool) -> tuple[subprocess.P
         "MYPYPATH": str(ROOT / ".venv" / "collections"),
         # mypy compares the content of each file with its cache, so all checkouts can share one.
         **({"MYPY_CACHE_DIR": str(cache_directory() / "mypy")} if layer == "mypy" else {}),
+        **({"ANSIBLE_ACTION_PLUGINS": str(TESTS / "lab" / "actions")} if layer == "lint" else {}),
         # Keeps the files of the tools out of the developer's ~/.ansible.
         "ANSIBLE_HOME": str(ROOT / ".venv" / "ansible-home"),
         "LAB_PORT_RANGE": str(PORT_RANGES.get(layer, 10)),
