@@ -1,0 +1,25 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Write a command of the collection so that it can be pasted into a shell."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Sequence
+
+COLLECTION = "custodes.security_dr"
+
+
+def format_playbooks(*names: str, inventory: Sequence[str] = (), limit: str = "", **variables: str) -> str:
+    """Return the command that runs these playbooks with these variables."""
+    words = ["ansible-playbook", *(word for source in inventory for word in ("-i", source))]
+    words += [f"{COLLECTION}.{name}" for name in names]
+    if limit:
+        words += ["--limit", limit]
+    for name, value in variables.items():
+        # Ansible splits NAME=VALUE at spaces, and reads quotes and backslashes in it.
+        words += ["-e", json.dumps({name: value}) if re.search(r"[\s'\"\\]", value) else f"{name}={value}"]
+    return shlex.join(words)

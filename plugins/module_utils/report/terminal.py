@@ -1,0 +1,86 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Render a report for the terminal. Evidence is always indented, so that text from a host cannot imitate a row."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from ..base.text import escape_line, wrap_line
+from .model import Fix, Level, Report, Row, Section
+from .repeats import REFERENCE, share_fixes
+
+_COLORS = {Level.GOOD: "green", Level.DOUBTFUL: "yellow", Level.BAD: "red"}
+_INDENT = "    "
+_MAX_TITLE_WIDTH = 40
+
+
+class Line(NamedTuple):
+    """A line without control characters, and the name of its color."""
+
+    text: str
+    color: str | None = None
+
+
+def render_lines(report: Report) -> Iterator[Line]:
+    """Yield the lines."""
+    report = share_fixes(report)
+    yield Line(escape_line(f"{report.headline.text} ({report.summary})"), _COLORS.get(report.headline.level))
+    for sentence in report.scope:
+        yield from _wrap(sentence, "")
+    if report.attention:
+        yield from _format_heading("Needs attention")
+    for number, notice in enumerate(report.attention, 1):
+        yield from _wrap(notice.text, f"[{number}] ")
+        yield from _format_fix(notice.fix)
+    for section in report.sections:
+        yield from _format_section(section)
+    if report.next_steps:
+        yield from _format_heading("Next steps")
+    for number, step in enumerate(report.next_steps, len(report.attention) + 1):
+        yield from _format_fix(Fix(step.advice or "Run:", step.command), f"[{number}] ")
+
+
+def _wrap(text: str, first: str = _INDENT) -> Iterator[Line]:
+    return map(Line, wrap_line(text, first))
+
+
+def _format_heading(title: str) -> list[Line]:
+    return [Line(""), Line(title.upper())]
+
+
+def _format_fix(fix: Fix, first: str = _INDENT) -> Iterator[Line]:
+    yield from _wrap(fix.advice, first)
+    if fix.command:
+        # A wrapped command could not be pasted.
+        yield Line(f"{_INDENT}  {escape_line(fix.command)}")
+
+
+def _format_section(section: Section) -> Iterator[Line]:
+    if section.rows or section.notices:
+        yield from _format_heading(section.title)
+    longest_title = max((len(row.title) for row in section.rows), default=0)
+    for row in section.rows:
+        yield from _format_row(row, min(longest_title, _MAX_TITLE_WIDTH))
+    for notice in section.notices:
+        yield from _wrap(notice.text, "  - ")
+        yield from _format_fix(notice.fix)
+
+
+def _format_row(row: Row, width: int) -> Iterator[Line]:
+    seen, covers = row.evidence
+    has_own_words = bool(REFERENCE.sub("", seen).strip())
+    aside = row.aside if has_own_words else f"{row.aside} {seen}".strip()
+    head = f"{row.title:<{width}}  {row.verdict.text:<8}  {aside}".rstrip()
+    yield Line(escape_line(head), _COLORS.get(row.verdict.level))
+    if has_own_words:
+        yield from _wrap(seen)
+    if covers:
+        yield from _wrap(f"Covers {covers}.")
+    for detail in row.details:
+        yield from _wrap(detail)
+    for line in row.excerpt:
+        yield from _wrap(line, f"{_INDENT}| ")
+    yield from _format_fix(row.fix)
