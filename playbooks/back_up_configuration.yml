@@ -5,23 +5,30 @@
 #
 # Run it after each deployment, and daily if you have a step-ca or a SPIRE server. See docs/guides/backups.md.
 #
-# vault_recovery_store, vault_recovery_other_stores  The stores, as in recover_vault.
-# configuration_age_recipients  Public age keys. Defaults to the age_recipients of each store.
-# configuration_hosts  Host pattern, set with -e or for all hosts. Default: vault, or the group of the active site.
-# configuration_paths  More files and directories of a host, as glob patterns.
-# configuration_include_keys  Set to true to save the private keys of TLS and of the CAs too. A seal key is never saved.
+# Its variables are in docs/reference/playbook-variables.md#back_up_configuration.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
+    - name: Check the variables
+      custodes.security_dr._check_selection:
+        playbook: back_up_configuration
+        any_host_in: []
+        allow_tags: true
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+      register: __custodes_start
+      tags: always
+
     - name: Find the active site
       ansible.builtin.import_tasks: tasks/active_site.yml
       when: hostvars['localhost'].configuration_hosts is undefined
 
-    - name: Check the selected hosts and tags
+    - name: Check the selected hosts of the active site
       custodes.security_dr._check_selection:
+        playbook: back_up_configuration
         any_host_in: [localhost, "{{ __configuration_hosts }}"]
         all_hosts_in: ["{{ __configuration_hosts }}"]
       delegate_to: localhost
@@ -133,3 +140,6 @@
             state: absent
           changed_when: false
           when: __configuration_remote.path is defined
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -9,13 +9,7 @@
 #
 # Set these variables with -e or -e @FILE. Only host_detection_hosts can also be set in the inventory.
 #
-# host_detection_hosts  Host pattern. Default: all.
-# host_detection_accept  IDs from assess_hosts, separated by commas. The run accepts only these findings, and installs nothing.
-# host_detection_batches  Sizes of the batches. The last size is repeated. Default: [1, "10%", "25%"].
-# host_detection_max_fail_percentage  The rollout stops when the total number of failures exceeds this percentage of the
-#   current batch size. Default: 10.
-# host_detection_rollout_directory  Directory on the controller for the files "summary.json" and "unfinished". Default:
-#   host-detection-rollout.
+# Its variables are in docs/reference/playbook-variables.md#deploy_host_detection.
 #
 # All other options are in roles/host_detection/defaults/main.yml. To remove host detection, set
 # host_detection_state=absent with -e. For alerts and large fleets, see docs/guides/host-detection.md.
@@ -25,12 +19,14 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: deploy_host_detection
         allow_tags: true
         any_host_in: ["{{ host_detection_hosts | default('all') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Accept findings
@@ -145,3 +141,6 @@
         msg: >-
           {{ inventory_hostname }} was unreachable, and was not changed: {{ __host_detection_plan.unreachable_hosts[inventory_hostname] }}
           When the host is back, run this playbook again.
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

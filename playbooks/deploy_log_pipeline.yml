@@ -17,14 +17,16 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: deploy_log_pipeline
         allow_tags: true
         any_host_in: ["{{ 'localhost' if __log_pipeline_in_pods else log_pipeline_hosts | default('all') }}"]
       vars:
         __log_pipeline_in_pods: "{{ hostvars['localhost'].fluent_bit_kubernetes | default('') or hostvars['localhost'].fluent_bit_manifest | default('') }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Deploy the log pipeline
@@ -53,3 +55,6 @@
   when: >-
     hostvars['localhost'].__fluent_bit_applied.is_installed | default(false)
     or fluent_bit_state | default('present') != 'absent' and not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('')
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

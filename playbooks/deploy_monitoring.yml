@@ -8,8 +8,7 @@
 # See docs/guides/monitoring.md.
 # If your groups have other names, set monitoring_hosts, monitoring_alertmanager_hosts, monitoring_watchdog_hosts and monitoring_canary_hosts with -e.
 #
-# monitoring_kubernetes  NAMESPACE or NAMESPACE/NAME of a Prometheus resource, in kubectl's current context. It needs no inventory.
-# monitoring_kubernetes_ignore  Workloads that get no alerts, each as NAMESPACE or NAMESPACE/NAME.
+# Its variables are in docs/reference/playbook-variables.md#deploy_monitoring.
 #
 # With monitoring_rules_kubernetes_manifest alone, the playbook writes all rules as a PrometheusRule, and discovers nothing.
 
@@ -18,13 +17,15 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: deploy_monitoring
         allow_tags: true
         any_host_in:
           - "{{ 'localhost' if __monitoring_pods else __monitoring_hosts | join(',') }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
       vars:
         __monitoring_pods: >-
@@ -130,3 +131,6 @@
       vars:
         __assess_monitoring_optional: true
         monitoring_rules_promtool: "{{ __monitoring_promtool | default('promtool') }}"
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

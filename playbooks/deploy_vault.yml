@@ -3,7 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_vault
 #
-# vault_server_group  Another inventory group, such as vault_dr. Set it with -e.
+# Its variables are in docs/reference/playbook-variables.md#deploy_vault.
 #
 # With hosts in the group `vault_site_b`, it deploys two sites: first the standby site, then the active one. --limit vault_site_b
 # sets up site B and only reads from site A. See docs/guides/second-site.md.
@@ -21,12 +21,14 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: deploy_vault
         allow_tags: true
         any_host_in: ["{{ vault_server_group | default('vault:vault_site_b' if 'vault_site_b' in groups else 'vault') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Find the active site
@@ -78,3 +80,6 @@
     - name: Install and configure Vault, and restart it node by node
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_server
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

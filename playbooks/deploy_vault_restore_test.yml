@@ -3,7 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_vault_restore_test
 #
-# vault_restore_test_hosts  Host on which the timer runs. Default: the inventory group `vault_restore_test`.
+# Its variables are in docs/reference/playbook-variables.md#deploy_vault_restore_test.
 #
 # All other options are in roles/vault_restore_test/meta/argument_specs.yml. See docs/guides/backups.md.
 
@@ -12,12 +12,14 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: deploy_vault_restore_test
         allow_tags: true
         any_host_in: ["{{ vault_restore_test_hosts | default('vault_restore_test') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Deploy the restore test
@@ -27,3 +29,6 @@
   become: true
   roles:
     - role: custodes.security_dr.vault_restore_test
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -3,9 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_vault_snapshots
 #
-# vault_snapshot_hosts  Hosts on which the timer runs. Default: the inventory groups `vault` and `vault_site_b`. On a backup
-#   host, set vault_snapshot_only_on_leader to false.
-# vault_snapshot_kubernetes_manifest  Output path on the controller for the CronJob manifest, if Vault runs on Kubernetes.
+# Its variables are in docs/reference/playbook-variables.md#deploy_vault_snapshots.
 #
 # All other options are in roles/vault_snapshot/meta/argument_specs.yml. For alerts, see docs/guides/backups.md.
 
@@ -14,13 +12,15 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: deploy_vault_snapshots
         allow_tags: true
         any_host_in:
           - "{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default(__vault_snapshot_groups) }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
       vars:
         __vault_snapshot_groups: "{{ 'vault:vault_site_b' if 'vault_site_b' in groups else 'vault' }}"
@@ -48,3 +48,6 @@
         name: custodes.security_dr.vault_snapshot
         tasks_from: kubernetes.yml
       when: vault_snapshot_kubernetes_manifest | default('') | length > 0
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

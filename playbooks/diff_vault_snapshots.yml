@@ -3,21 +3,20 @@
 #
 #   ansible-playbook custodes.security_dr.diff_vault_snapshots -e @recovery.yml --ask-vault-pass -e vault_diff_old=2026-11-23T12:00:00Z
 #
-# vault_diff_old, vault_diff_new  A name, a URL, a path, or a time that selects the newest snapshot before it. Default: previous and latest.
-# vault_diff_depth  storage (default) needs no key. objects restores both snapshots, and also names KV version 2 secrets.
-# vault_diff_json  Set to true to print all differences as JSON instead of the table.
-# vault_store, vault_secrets_node, vault_secrets_paths  Same as in recover_vault_secrets. Only the depth objects needs the last two.
+# Its variables are in docs/reference/playbook-variables.md#diff_vault_snapshots.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: diff_vault_snapshots
         any_host_in: [localhost]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Choose the store in a recovery kit

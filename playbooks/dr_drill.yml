@@ -19,12 +19,14 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: dr_drill
         allow_tags: true
         any_host_in: [localhost]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Start the disaster recovery drill
@@ -128,3 +130,6 @@
       ansible.builtin.import_role:
         name: custodes.security_dr.dr_drill
         tasks_from: finish
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -5,35 +5,20 @@
 #   ansible-playbook -i inventory custodes.security_dr.escrow_vault_snapshot -e vault_escrow_snapshot=/var/backups/vault/ \
 #     -e @escrow.yml --ask-vault-pass
 #
-# vault_escrow_snapshot  Snapshot file or directory on the controller. If it is a directory, the newest intact snapshot is used.
-# vault_escrow_stores  List of stores for the escrow snapshot, such as s3://BUCKET/prod/escrow or a path. Use the folder `escrow` of the
-#   store of your snapshots, where the backup and the recovery find it. vault_escrow_host connects to these stores.
-# vault_escrow_host  Inventory host with Vault and bubblewrap installed, which reaches the KMS and the stores. Defaults to the controller.
-#   If the controller has no sandbox and all stores are buckets, it defaults to a host with the agent.
-#   Without namespaces, the host must not reach any system that Vault manages, because a restored copy of Vault revokes expired leases.
-# vault_escrow_must_not_reach  List of host:port addresses, such as the databases that Vault manages. The playbook fails if
-#   vault_escrow_host can reach any of them.
-# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. Without vault_escrow_host, the program and the seal then come from a pod.
-# vault_escrow_seal  Parameters of the source cluster's seal stanza: region, kms_key_id, endpoint, ...
-# vault_escrow_seal_type  Seal type of the source cluster. Defaults to awskms.
-# vault_escrow_seal_credentials  Secret parameters of the seal stanza. Needed only if neither the environment nor the host's
-#   identity provides credentials.
-# vault_escrow_key_shares  Enough recovery key shares to meet the threshold. Default: vault_key_shares. If neither is set, the playbook asks.
-# vault_escrow_canaries  KV paths that must be readable in the escrow snapshot without the KMS.
-# vault_escrow_binary  Path or name of the Vault binary. Defaults to `vault`, or to `bao` for a snapshot of OpenBao.
-# vault_escrow_extra_config  Additional HCL for the ephemeral nodes, such as OpenBao's audit stanzas and KMS plugin.
-# vault_escrow_work_directory  Parent directory for the temporary data of the ephemeral Vault nodes.
+# Its variables are in docs/reference/playbook-variables.md#escrow_vault_snapshot.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: escrow_vault_snapshot
         any_host_in: [localhost, "{{ vault_escrow_host | default('localhost') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Choose the place of the sandbox
@@ -179,3 +164,6 @@
             path: "{{ __vault_escrow_directory.path }}"
             state: absent
           when: __vault_escrow_directory.path is defined
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -11,13 +11,15 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: fail_back_vault
         needs_nodes: true
         any_host_in: [localhost]
         all_hosts_in: "{{ ['vault', 'vault_site_b'] | select('in', groups) | list }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Choose the store in a recovery kit

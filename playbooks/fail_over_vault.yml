@@ -10,23 +10,22 @@
 #
 # If the playbook fails or is killed, run it again to resume. It also uses the variables of recover_vault. Without vault_recovery_auth, it uses VAULT_TOKEN.
 #
-# vault_failover_confirm  The answer to the prompt, site-b, for a run without a terminal.
-# vault_failover_lost  Unreachable hosts that are lost. The new site blocks them until the failback.
-# vault_failover_command  Shell command on the controller that moves DNS or the load balancer. It gets VAULT_ACTIVE_SITE (a or b) and VAULT_ACTIVE_NODES.
-# vault_failover_directory  Directory on the controller for the journal and the records. Default: vault-failover.
+# Its variables are in docs/reference/playbook-variables.md#fail_over_vault.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: fail_over_vault
         needs_nodes: true
         any_host_in: [localhost]
         all_hosts_in: "{{ ['vault', 'vault_site_b'] | select('in', groups) | list }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Choose the store in a recovery kit

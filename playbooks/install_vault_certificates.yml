@@ -6,11 +6,7 @@
 #
 # It checks the certificates of all nodes before its first change. See docs/runbooks/disasters/vault-certificates.md.
 #
-# vault_server_tls_cert  File on the controller with a node's certificate and its intermediates. Default: the cluster's own PKI signs one.
-# vault_server_tls_key  File with the private key, which may be encrypted with ansible-vault. Default: the certificate's file.
-# vault_server_ca_cert  File with the root of the new certificates, if the kit does not trust it yet.
-# vault_recovery_pki_token  Token with which the cluster's own PKI signs, for a run without a terminal. Default: VAULT_TOKEN or ~/.vault-token.
-# vault_recovery_pki_path  MOUNT/sign/ROLE. Default: the roles that protect_vault has found.
+# Its variables are in docs/reference/playbook-variables.md#install_vault_certificates.
 #
 # The kit sets the other variables, which are those of recover_vault.
 
@@ -19,12 +15,14 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: install_vault_certificates
         any_host_in: [vault, localhost]
         all_hosts_in: [vault]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Install the certificates
@@ -78,3 +76,6 @@
           The nodes have their new certificates, but the backups may have stopped. {{ __vault_takeover_result.problem }}
           Fix the cause, and run the playbook again in the recovery kit.
       when: inventory_hostname == 'localhost' and __vault_takeover_result.problem is truthy
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -4,21 +4,20 @@
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_store=s3://BUCKET/prod
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_recovery_snapshot=/var/backups/vault/
 #
-# vault_store, vault_recovery_snapshot  Same as in recover_vault. A URL or a path selects its own store.
-# vault_snapshot_list_limit  Maximum number of snapshots to list. Default: 35.
-# vault_snapshot_list_events  START or START/END, such as 2027-01-04T14:00:00Z. Adds the notable changes of that period to the table.
-# vault_snapshot_list_json  Set to true to print JSON with the manifests instead of the table.
+# Its variables are in docs/reference/playbook-variables.md#list_vault_snapshots.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: list_vault_snapshots
         any_host_in: [localhost]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Choose the store in a recovery kit

@@ -7,21 +7,7 @@
 # It asks for everything else before its first change. With --check, it shows the plan. See docs/guides/backups.md.
 # With the group `vault_site_b`, it talks to the active site, and installs the agent on both. Run deploy_vault for site B first.
 #
-# vault_store  Store for the snapshots: a URL, a dictionary, or a directory on the nodes. Default: the store of the last run.
-# vault_rpo  Accepted loss of data. Below 2m, the nodes archive the Raft log. Default: that of the last run, or 30m.
-# vault_protect_state  With `absent`, remove the agents and the playbook's objects in Vault. The snapshots and the kit stay. Default: present.
-# vault_protect_confirm  Name of the cluster, to confirm `absent` or a weaker store without a terminal.
-# vault_protect_apply  In Kubernetes, apply the CronJob, or with false only write its files. Default: ask, and false without a terminal.
-# vault_protect_prove_again  Restore a new snapshot although an earlier one is proven. Default: false.
-# vault_protect_test_on_nodes  With auto-unseal, restore a snapshot every night in a sandbox on a standby node. Default: true.
-# vault_protect_save_program  Upload the server's program and plugins to the store. Default: true.
-# vault_kit_store_credentials  Key with which the kit reads the store, or `ask`. Default: that of the last run, or the agent's key.
-# vault_kit_directory  Directory on the controller for the recovery kit. Default: the kit that the run is inside of, or else vault-kit.
-# vault_failover_command  With a second site, the command of fail_over_vault, for the kit. Default: that of the last run.
-# vault_protect_vault  Connection and login options of the Vault modules. Default: the environment and ~/.vault-token.
-# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The playbook then writes a CronJob, and needs no inventory.
-# vault_kit_password, vault_store_credentials, vault_key_shares, vault_snapshot_heartbeat  Answers to the questions, for a run without a terminal.
-# vault_protect_key_shares  Overrides vault_key_shares.
+# Its variables are in docs/reference/playbook-variables.md#protect_vault.
 #
 # The variables of the roles vault_snapshot and vault_restore_test also apply. A later run keeps them: see docs/reference/protection.md.
 
@@ -46,13 +32,15 @@
     __vault_protect_first: "{{ __vault_protect_hosts.nodes | first | default('localhost') }}"
     __vault_protect_wanted: "{{ hostvars[__vault_protect_first].vault_protect_state | default(vault_protect_state) | default('present', true) }}"
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: protect_vault
         needs_nodes: true
         any_host_in: [localhost]
         all_hosts_in: "{{ ['vault', 'vault_site_b', 'vault_restore_test'] | select('in', groups) | list }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Find the active site
@@ -198,10 +186,5 @@
           custodes.security_dr._vault_protection_summary:
             hosts: "{{ __vault_protect_prepared.hosts | list }}"
             proof: "{{ __vault_protect_proof }}"
-            directory: "{{ vault_assess_directory | default('.', true) }}"
-            cluster_region: "{{ vault_assess_region | default(omit, true) }}"
-            seal_region: "{{ vault_assess_seal_region | default(omit, true) }}"
-            rto: "{{ vault_recovery_rto | default(lookup('custodes.security_dr.renamed', 'vault_recovery_rto', default='')) | default(omit, true) }}"
-            sites: "{{ __vault_sites | default(omit) }}"
           vars:
             __vault_protect_controller_plan: "{{ __vault_protect_prepared.controller }}"

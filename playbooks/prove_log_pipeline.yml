@@ -5,17 +5,10 @@
 #
 # The searches follow from fluent_bit_primary and fluent_bit_secondary. These variables are optional:
 #
-# log_pipeline_search  options that differ from the output's, such as a login for reading: {primary: {token: …}}.
-# log_pipeline_backends  at least two backends to search instead, in the format of the `backends` option of log_marker_info.
-# log_pipeline_hosts  the hosts to check. Default: all.
-# log_pipeline_marker_file  a file on the host that Fluent Bit reads. Default: the systemd journal.
-# log_pipeline_marker_format  plain, or cri for a file in /var/log/containers. Default: plain.
-# log_pipeline_wait  seconds to wait for the line. Default: 30.
-# log_pipeline_query_host  the host that queries the backends. Default: localhost, the controller.
+# Its variables are in docs/reference/playbook-variables.md#prove_log_pipeline.
 #
 # With -e fluent_bit_kubernetes=NAMESPACE, a temporary pod on each node logs the line, and the controller queries the backends.
 #
-# log_pipeline_nodes  a label selector for the nodes to check. Default: all.
 #
 # The playbook writes one log line per host, and changes nothing else. If a line is missing, see docs/guides/logs.md.
 
@@ -24,12 +17,14 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: prove_log_pipeline
         allow_tags: true
         any_host_in: ["{{ 'localhost' if hostvars['localhost'].fluent_bit_kubernetes | default('') else log_pipeline_hosts | default('all') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Verify log delivery from each host

@@ -6,11 +6,7 @@
 #
 # A controller with a sandbox needs the cluster's present program as `vault` or `bao`. Any other uses a host. See docs/guides/proof.md.
 #
-# vault_binary  Another server program. The playbook then compares the snapshot under both programs.
-# vault_key_shares, vault_proof_token  Answers to the questions, for a run without a terminal.
-# vault_proof_directory  Directory for vault-proof.html and vault-proof.json. Default: the working directory.
-# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The program and the seal then come from a pod.
-# vault_store  Snapshot store, for a run without a kit.
+# Its variables are in docs/reference/playbook-variables.md#prove_vault.
 #
 # The kit sets the other variables, which are those of recover_vault and recover_vault_secrets.
 
@@ -19,11 +15,13 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: prove_vault
         any_host_in: [localhost]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Choose the store in a recovery kit

@@ -14,14 +14,23 @@
 # The variables are those of recover_vault. A variable of vault_server that you set replaces its saved value.
 # If the addresses are new or a certificate has expired, set vault_server_tls_cert.
 #
-# configuration_snapshot  Name of the configuration snapshot. Default: latest.
-#   After an intrusion, choose an earlier one, because the newest can contain the intruder's configuration and plugins.
+# Its variables are in docs/reference/playbook-variables.md#rebuild_vault.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
+    - name: Check the variables
+      custodes.security_dr._check_selection:
+        playbook: rebuild_vault
+        any_host_in: []
+        allow_tags: true
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+      register: __custodes_start
+      tags: always
+
     - name: Choose the store in a recovery kit
       ansible.builtin.import_tasks: tasks/kit_store.yml
       vars:
@@ -33,8 +42,9 @@
         __active_site_strict: true
         __active_site_alone: true
 
-    - name: Check the selected hosts and tags
+    - name: Check the selected hosts of the active site
       custodes.security_dr._check_selection:
+        playbook: rebuild_vault
         any_host_in: [localhost, "{{ __rebuild_group }}"]
         all_hosts_in: ["{{ __rebuild_group }}"]
       delegate_to: localhost

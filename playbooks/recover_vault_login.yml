@@ -4,14 +4,7 @@
 #   ansible-playbook custodes.security_dr.recover_vault_login -e @recovery.yml \
 #     -e vault_login_url=https://vault-1:8200 -e vault_login_role=auth/custodes/role/recovery
 #
-# vault_login_url  Address of the leader. Default: VAULT_ADDR.
-# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. It replaces VAULT_ADDR.
-# vault_login_role  AppRole that gets a new secret ID.
-# vault_login_policies  Policies for a new token that expires after one hour. Alternative to vault_login_role.
-# vault_login_cancel  Set to true to cancel a root token generation that is already in progress.
-# vault_login_file  New variables file with the credential. Default: login.json.
-# vault_recovery_ca_cert, vault_recovery_key_shares, vault_recovery_kubernetes, vault_recovery_tls_server_name,
-#   vault_recovery_resolve  Same as for recover_vault.
+# Its variables are in docs/reference/playbook-variables.md#recover_vault_login.
 #
 # If vault_key_shares is not set, the playbook prompts for the key shares.
 
@@ -20,11 +13,13 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: recover_vault_login
         any_host_in: [localhost]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Create a Vault login from key shares
@@ -88,3 +83,6 @@
           {{ 'a new secret ID' if vault_login_role is defined else 'a token that is valid for one hour, with the policies ' ~ vault_login_policies }}.
           The temporary root token that created this credential is revoked. Run recover_vault again, with -e @{{ __vault_login.path }} as its last option.
       when: not ansible_check_mode
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

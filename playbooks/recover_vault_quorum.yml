@@ -17,14 +17,25 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
+    - name: Check the variables
+      custodes.security_dr._check_selection:
+        playbook: recover_vault_quorum
+        any_host_in: []
+        allow_tags: true
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+      register: __custodes_start
+      tags: always
+
     - name: Find the active site
       ansible.builtin.import_tasks: tasks/active_site.yml
       vars:
         __active_site_strict: true
         __active_site_alone: true
 
-    - name: Check the selected hosts and tags
+    - name: Check the selected hosts of the active site
       custodes.security_dr._check_selection:
+        playbook: recover_vault_quorum
         needs_nodes: true
         any_host_in: [localhost]
         all_hosts_in: "{{ [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list }}"

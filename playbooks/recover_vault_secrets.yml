@@ -5,33 +5,20 @@
 #
 # With --check, the playbook ends after the comparison. See docs/reference/single-secrets.md.
 #
-# vault_secrets_paths  Objects to compare and restore: a list, or one path. A final slash selects a directory, and * matches any text.
-# vault_secrets_to  New file on the controller that gets the values. The playbook then contacts no cluster.
-# vault_secrets_vault  Connection and login options for the live cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
-# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. The address, the program and the seal then come from a pod.
-# vault_ask_token  Set to true to prompt for the token, as a recovery kit does.
-# vault_store  Snapshot store, such as s3://BUCKET/prod. vault_secrets_store and vault_recovery_store override it.
-# vault_key_shares  Key shares, for a run without a terminal.
-# vault_secrets_node  Options of the restored node, such as seal_options and restored_role_id. Without a login, the playbook asks for key shares.
-# vault_secrets_snapshot  latest, previous, a name, a time, a URL or a path. Defaults to the newest snapshot before vault_secrets_since, or to latest.
-# vault_secrets_since  Leave out the changes before this time, such as 2026-11-24T14:00:00Z.
-# vault_secrets_only_missing  Set to true to restore only deleted objects.
-# vault_secrets_allow_other_cluster  Set to true to accept a snapshot of another cluster.
-# vault_secrets_max_requests_per_second  Limit for the live cluster, and for the restored node. Default: 500.
-# vault_secrets_host  Host on which the restored node runs. Defaults to the controller, or without a sandbox there, to a host with the agent.
-# vault_secrets_directory  Directory on that host for the comparison, the record and the encrypted copies. Default: ~/vault-secrets-recovery.
-# vault_secrets_confirm, vault_secrets_confirm_grants, vault_secrets_copy_password  Answers to the questions, for a run without a terminal.
+# Its variables are in docs/reference/playbook-variables.md#recover_vault_secrets.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: recover_vault_secrets
         any_host_in: ["{{ vault_secrets_host | default('localhost') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Choose the store in a recovery kit
@@ -234,3 +221,6 @@
         - name: Show the result and the remaining work
           ansible.builtin.debug:
             msg: "{{ __vault_secrets_result.summary }}"
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -7,9 +7,7 @@
 # the saved server on that host, joins it, removes the lost peer, installs the agents, and updates the kit.
 # It restores nothing, and restarts no living node. If it fails or is killed, run it again. --check shows the plan.
 #
-# vault_replace_confirm  IDs of the peers to remove, for a run without a terminal. If no peer is lost, the name of the new host.
-# vault_server_tls_cert  File on the controller with the new node's certificate. Default: the cluster's own PKI signs one.
-# vault_server_tls_key  File with its private key. Default: the certificate's file.
+# Its variables are in docs/reference/playbook-variables.md#replace_vault_node.
 #
 # The other variables are those of recover_vault.
 
@@ -18,12 +16,14 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: replace_vault_node
         any_host_in: [localhost]
         all_hosts_in: [vault]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Choose the store in a recovery kit

@@ -5,29 +5,20 @@
 #
 # Without vault_lost_window_until, or with --check, the playbook changes nothing. See docs/reference/lost-window.md.
 #
-# vault_lost_window_sources  Files and backends with the audit log, such as [{name: nodes, type: audit_file, url: /root/audit-logs}].
-# vault_lost_window_vault  Connection and login options for the restored cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
-# vault_kubernetes  NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. It replaces the address.
-# vault_ask_token  Set to true to prompt for a token before a repair, as a recovery kit does.
-# vault_lost_window_recovery  Record of the recovery, or its directory. Default: the newest restore in ./vault-recovery and ./vault-failover,
-#   or in vault_recovery_directory and vault_failover_directory.
-# vault_lost_window_start, vault_lost_window_end  Times of the snapshot and of the recovery. With both, the playbook needs no record.
-# vault_lost_window_until  Repeat only the withdrawals before this time, because later ones may be an intruder's. Set "end" if there was no intruder.
-# vault_lost_window_exclude_actors  Do not repeat the withdrawals of these display names, entity IDs, roles, addresses or networks.
-# vault_lost_window_options  Further options of the module vault_lost_window_review: protect, overlap, look_back_days, max_requests_per_second.
-# vault_lost_window_directory  Directory for the record and its page. Default: ./vault-lost-window.
-# vault_lost_window_confirm  Answer to the question, for a run without a terminal.
+# Its variables are in docs/reference/playbook-variables.md#review_lost_window.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: review_lost_window
         any_host_in: [localhost]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Find the active site, for the address in a recovery kit
@@ -169,3 +160,6 @@
           changed_when: false
           no_log: true
           when: __vault_lost_window_repair.record is defined
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -17,12 +17,14 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: rotate_root_ca
         allow_tags: true
         any_host_in: [localhost]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Step 1 - Check the options
@@ -204,3 +206,6 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: scan_endpoints
       when: not ansible_check_mode and ca_rotation_retire | length > 0
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -3,10 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.schedule_dr_drill -e @schedule.yml
 #
-# dr_drill_schedule_hosts        hosts that run the rehearsal. Default: the inventory group dr_drill_controller.
-# dr_drill_schedule_command      rehearsal command: ansible-playbook with its arguments, as a list.
-# dr_drill_schedule_on_calendar  schedule. Default: Mon *-*-* 06:00.
-# dr_drill_schedule_user         user that runs the command. Default: root.
+# Its variables are in docs/reference/playbook-variables.md#schedule_dr_drill.
 #
 # If a rehearsal fails, the systemd unit custodes-drill-rehearsal.service fails. The DrillOverdue alert fires when a real drill is due.
 
@@ -15,11 +12,13 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: schedule_dr_drill
         any_host_in: ["{{ dr_drill_schedule_hosts | default('dr_drill_controller') }}"]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Schedule the weekly rehearsal
@@ -33,3 +32,6 @@
       ansible.builtin.import_role:
         name: custodes.security_dr.dr_drill
         tasks_from: schedule
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -3,25 +3,20 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.snapshot_vault -e vault_snapshot_dest=/var/backups/vault/
 #
-# vault_snapshot_nodes  API addresses of the nodes. Default: vault_api_addr of the hosts in the inventory group `vault`, or in the active site.
-#   Without an inventory: VAULT_ADDR.
-# vault_snapshot_ca_cert  PEM file with the CA certificates of the nodes. Default: VAULT_CACERT.
-# vault_kubernetes, vault_recovery_kubernetes, vault_recovery_tls_server_name, vault_recovery_resolve  Same as for recover_vault.
-# vault_snapshot_auth  Authentication options for the Vault modules, such as auth_method, role_id and secret_id. Default:
-#   VAULT_TOKEN or ~/.vault-token. The token needs only `read` on sys/storage/raft/snapshot.
-# vault_snapshot_dest  Output file or directory on the controller. A missing directory must end with a slash.
-# vault_snapshot_max_age  Reuse an existing verified snapshot if it is no older than this number of seconds.
+# Its variables are in docs/reference/playbook-variables.md#snapshot_vault.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: snapshot_vault
         any_host_in: [localhost]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
     - name: Find the active site
@@ -99,3 +94,6 @@
           - "verified, Raft index {{ __vault_snapshot_result.index }}, {{ __vault_snapshot_result.size }} bytes"
           - "keys: {{ __vault_snapshot_result.key_counts }}"
       when: not ansible_check_mode or __vault_snapshot_result is not changed
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

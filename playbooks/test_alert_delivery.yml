@@ -3,12 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.test_alert_delivery
 #
-# monitoring_kubernetes  NAMESPACE or NAMESPACE/NAME of a Prometheus resource, in kubectl's current context.
-# alert_delivery_confirm  true skips the question. Default: false.
-# alert_delivery_receivers  names of the receivers to test. Default: all.
-# alert_delivery_skip  names of the receivers not to test.
-# alert_delivery_verify  receiver APIs to search for the alert, in the format of the `verify` option of alertmanager_delivery_test.
-# alert_delivery_peer_timeout  Alertmanager's --cluster.peer-timeout in seconds. Default: 15.
+# Its variables are in docs/reference/playbook-variables.md#test_alert_delivery.
 #
 # With --check, the playbook only lists the receivers. See docs/guides/monitoring.md.
 
@@ -17,12 +12,14 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: test_alert_delivery
         any_host_in:
           - "{{ 'localhost' if hostvars['localhost'].monitoring_kubernetes | default('') else monitoring_alertmanager_hosts | default('alertmanager') }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Test the delivery from each Alertmanager
@@ -96,3 +93,6 @@
           loop: "{{ range(__alert_delivery_urls | length) | list }}"
           loop_control:
             label: "{{ __alert_delivery_pods.urls[item] | default(inventory_hostname) }}"
+
+- name: Repeat the warnings about the variables
+  ansible.builtin.import_playbook: plays/repeat_warnings.yml

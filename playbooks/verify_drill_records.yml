@@ -4,11 +4,7 @@
 #   cd vault-kit && ansible-playbook verify-drill-records.yml
 #   ansible-playbook custodes.security_dr.verify_drill_records -e dr_drill_records=/var/lib/dr-drills
 #
-# dr_drill_records           directory that contains the records. Default: dr-drills.
-# dr_drill_known_sha256      a record hash that you stored elsewhere, such as in the last drill's ticket. Without this hash, the playbook
-#   cannot detect that the newest records were removed. If the records are also unsigned, it cannot detect that all records were rewritten.
-# dr_drill_verify_signature  options for the drill_signature module, such as {method: ssh, key: …, allowed_signers: …}.
-#   The kit's playbook defaults to the kit's key, unless dr_drill_signature is set.
+# Its variables are in docs/reference/playbook-variables.md#verify_drill_records.
 #
 # The playbook changes nothing. If it fails, see docs/guides/drills.md#records.
 
@@ -17,11 +13,13 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the selected hosts and tags
+    - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
+        playbook: verify_drill_records
         any_host_in: [localhost]
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
+      register: __custodes_start
       tags: always
 
 - name: Verify the drill records

@@ -1,5 +1,5 @@
 ---
-# Read the staged snapshots of a stopped standby site, for assess.yml. Run it on all hosts, after active_site.yml.
+# Read the staged snapshots of a stopped standby site, for assess_vault. Run it on all hosts, after active_site.yml.
 - name: Read the staged snapshots
   custodes.security_dr.vault_protection_host_info:
   become: true

@@ -1,20 +1,32 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fail if --limit or --tags excludes required hosts or steps. The decision is in module_utils/base/selection.py."""
+"""Check the hosts, the tags and the variables of a run. See base/selection.py and settings/near_misses.py."""
 
 from __future__ import annotations
 
+import time
+from collections.abc import Mapping
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.inventory_files import find_problems
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.selection import Needs, Selection, find_refusal
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import LONG, SHORT, parse_pods
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
+    START,
+    load_registry,
+)
 
 SPEC: dict[str, dict[str, Any]] = {
+    "playbook": {"type": "str", "required": True},
     "any_host_in": {"type": "list", "elements": "str", "required": True},
     "all_hosts_in": {"type": "list", "elements": "str", "default": []},
     "needs_nodes": {"type": "bool", "default": False},
@@ -30,9 +42,13 @@ class ActionModule(Action):
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
         super().run(tmp, task_vars)
-        needs = Needs(**self.validate_argument_spec(argument_spec=SPEC)[1])
+        options = self.validate_argument_spec(argument_spec=SPEC)[1]
+        playbook = options.pop("playbook")
+        needs = Needs(**options)
         variables = task_vars or {}
+        registry = load_registry()
         try:
+            mistakes = check_cut_values(variables, registry.list_read_by(playbook))
             # In a role's variables, Ansible would bury this error in the text of the template.
             parse_pods(self._templar.template(variables.get(SHORT, "")), SHORT)
         except ConfigError as error:
@@ -49,10 +65,43 @@ class ActionModule(Action):
             knows_nodes=bool(variables["groups"]["all"]) or names_nodes,
             inventory_problems=problems,
         )
-        refusal = find_refusal(needs, selection)
-        return {"failed": True, "msg": refusal} if refusal else {"changed": False}
+        mistakes += describe_near_misses(_collect_names(variables), playbook, registry)
+        conflicts = iter_conflicts(playbook, variables["hostvars"]["localhost"])
+        notices = list(map(escape_line, [*mistakes, *conflicts]))
+        for notice in notices:
+            Display().warning(notice)
+        if refusal := find_refusal(needs, selection):
+            return {"failed": True, "msg": refusal}
+        # One playbook can import another.
+        has_asked = bool(variables.get(START, {}).get("has_asked"))
+        would_change = not (registry.playbooks[playbook].only_reads or self._task.check_mode)
+        if mistakes and would_change and not has_asked:
+            if not _may_continue():
+                return {
+                    "failed": True,
+                    "msg": f"{' '.join(notices)} Nothing was changed. Correct that, and run the playbook again.",
+                }
+            has_asked = True
+        return {"changed": False, "notices": notices, "has_asked": has_asked, "time": time.time()}
 
     def _match(self, pattern: str) -> list[str]:
         """Only this lookup offers Ansible's host patterns as a public interface."""
         lookup = "q('ansible.builtin.inventory_hostnames', pattern)"
         return list(evaluate(self._templar, lookup, pattern=pattern))
+
+
+def _collect_names(variables: Mapping[str, Any]) -> set[str]:
+    """Iterating over the variables of a host renders none of them."""
+    names = set(variables)
+    for host in variables["ansible_play_hosts_all"]:
+        names.update(variables["hostvars"][host])
+    return set(map(str, names))
+
+
+def _may_continue() -> bool:
+    """Without a terminal, the run goes on."""
+    try:
+        answer = ask("The run would ignore the input in the warning above. To continue anyway, type yes", False)
+    except CustodesError:
+        return False
+    return answer is None or answer.strip().lower() in ("yes", "y")

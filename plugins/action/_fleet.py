@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import time
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timezone
@@ -14,8 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.page import write_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.user import user_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.accepted import parse_ids
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import (
@@ -25,9 +23,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fle
     rollout,
     view,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbooks
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_assessment
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import get_start_warnings
 
-COLORS = {view.BLIND: "red", view.FINDINGS: "yellow", view.CLEAN: "green"}
 _NO_HOSTS = "!all"
 
 
@@ -42,7 +43,6 @@ class ActionModule(Action):
         self._variables = task_vars or {}
         self._settings = to_plain(self._task.args.get("settings", {}))
         steps = {
-            "plan_assessment": self._plan_assessment,
             "show_assessment": self._show_assessment,
             "plan_acceptance": self._plan_acceptance,
             "show_acceptance": self._show_acceptance,
@@ -57,41 +57,22 @@ class ActionModule(Action):
         for host in self._variables["ansible_play_hosts_all"]:
             yield to_plain(host), self._variables["hostvars"][host].get("__host_detection_reply") or {}
 
-    def _plan_assessment(self) -> dict[str, Any]:
-        settings = self._settings
-        if settings["fail_on"] not in ("never", view.BLIND, view.FINDINGS):
-            raise ConfigError(f"Cannot use host_detection_fail_on={settings['fail_on']}. Set never, blind or findings.")
-        return {"settings": {**settings, "start": view.parse_start(settings["since"], time.time())}}
-
     def _show_assessment(self) -> dict[str, Any]:
-        settings = self._settings
-        pattern = settings["hosts"] if isinstance(settings["hosts"], str) else ",".join(settings["hosts"])
-        limit = self._variables.get("ansible_limit")
+        settings, start = read_assessment(self._templar, self._variables)
+        pattern = settings.hosts if isinstance(settings.hosts, str) else ",".join(settings.hosts)
+        limit = self._variables.get("ansible_limit") or ""
         selection = f"{pattern}, limited to {limit}" if limit else pattern
         parsed = ((host, answers.parse(reply)) for host, reply in self._iter_replies())
-        assessment = view.assess(parsed, time.time(), settings["start"], selection)
-        command = self._format_accept_command(pattern, limit)
-        for line, verdict in report.format_table(assessment, command):
-            Display().display(line, color=COLORS.get(verdict))
-        if not self._task.check_mode:
-            page = report.render_page(assessment, command)
-            files = write_report(Path(settings["directory"]), report.NAME, page, assessment)
-            Display().display(f"Page: {files[0]}\nJSON: {files[1]}")
-        if view.has_failed(assessment, settings["fail_on"]):
-            return {"failed": True, "msg": f"The assessment did not pass. Hosts: {report.summarize(assessment)}."}
-        return {}
-
-    def _format_accept_command(self, pattern: str, limit: str | None) -> str:
-        """Return the command without its ID. It selects only the hosts that the operator has seen."""
-        words = ["ansible-playbook"]
-        for source in self._variables["ansible_inventory_sources"]:
-            words += ["-i", str(source)]
-        words.append("custodes.security_dr.deploy_host_detection")
-        if limit:
-            words += ["--limit", limit]
-        if pattern != "all":
-            words += ["-e", f"host_detection_hosts={pattern.replace(', ', ',')}"]
-        return f"{shlex.join(words)} -e host_detection_accept="
+        assessment = view.assess(parsed, time.time(), start, selection)
+        # The command selects only the hosts that the operator has seen.
+        hosts = {} if pattern == "all" else {"host_detection_hosts": pattern.replace(", ", ",")}
+        inventory = to_plain(self._variables["ansible_inventory_sources"])
+        deploy = format_playbooks("deploy_host_detection", inventory=inventory, limit=limit, **hosts)
+        warnings = get_start_warnings(self._variables)
+        show(report.build_report(assessment, deploy, warnings))
+        page = report.build_report(assessment, deploy, warnings, report.MAX_PAGE_ROWS)
+        stem = Path(settings.assess_directory, report.NAME)
+        return conclude(page, assessment, stem, settings.fail_on, check_mode=self._task.check_mode)
 
     def _plan_acceptance(self) -> dict[str, Any]:
         login = os.environ.get("SUDO_USER") or user_name()

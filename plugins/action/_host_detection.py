@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.errors import AnsibleActionFail, AnsibleConnectionFailure
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_values, mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
@@ -20,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fle
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import CANNOT_NOTIFY
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_assessment
 
 _MODULE, _INSTALLER = "custodes.security_dr._host_detection", "custodes.security_dr.agent_service"
 
@@ -39,9 +41,14 @@ class ActionModule(Action):
         if step == "connect":
             self._low_level_execute_command("true", sudoable=False)
             return {"changed": False, "answer": ""}
-        if request.get("start"):
+        if step == "describe":
+            try:
+                _settings, start = read_assessment(self._templar, self._variables)
+            except ConfigError as error:
+                # The report's task fails once for all hosts.
+                return {"skipped": True, "msg": str(error)}
             # The host's clock may be wrong, so it gets the length of the period.
-            request["seconds"] = time.time() - request["start"]
+            request = {"seconds": time.time() - start} if start else {}
         try:
             result = self._call(_MODULE, {"step": step, "request": request})
         except AnsibleConnectionFailure as error:

@@ -6,34 +6,33 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     AlertingError,
     ConfigError,
     CustodesError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.page import write_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.programs import find_installed
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import parse_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import report
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.outcomes import (
-    LATE,
-    NOBODY,
-    PAGED,
-    UNKNOWN,
-    VERDICTS,
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.settings import (
+    AssessmentSettings,
+    PlaceSettings,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
     read_certificates,
     select_cluster,
-    split_list,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
 
-COLORS = {PAGED: "green", LATE: "yellow", UNKNOWN: "yellow", NOBODY: "red"}
 _MODULE = "custodes.security_dr._monitoring_assessment"
 
 
@@ -45,18 +44,23 @@ class ActionModule(Action):
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
         super().run(tmp, task_vars)
-        options = to_plain(self._task.args)
-        settings = options["settings"]
+        options, variables = to_plain(self._task.args), task_vars or {}
+        given = options.get("settings", {})
+        reader = Reader("assess_monitoring", self._templar, variables)
         try:
             if options.get("step") == "choose_host":
-                return {"changed": False, "host": _choose_host(settings)}
-            if settings["fail_on"] not in ("never", NOBODY, UNKNOWN, LATE):
-                raise ConfigError("Set monitoring_assess_fail_on to never, nobody, unknown or late.")
-            assessment = self._assess(_build_request(settings), str(options.get("url_password") or ""), task_vars or {})
-            return self._show(assessment, settings)
+                place = Reader("assess_monitoring", self._templar, variables["hostvars"]["localhost"]).read(
+                    PlaceSettings
+                )
+                return {"changed": False, "host": _choose_host(place, given["hosts"])}
+            settings = reader.read(AssessmentSettings)
+            if variables["inventory_hostname"] != "localhost":
+                settings = replace(settings, kubernetes="")
+            assessment = self._assess(_build_request(settings), settings.password, variables)
+            return self._show(assessment, settings, variables)
         except CustodesError as error:
             message = f"Cannot assess the monitoring. {error}"
-            if settings.get("is_optional") and settings["fail_on"] == "never":
+            if given.get("is_optional") and (reader.get("monitoring_assess_fail_on") or NEVER) == NEVER:
                 Display().warning(f"{message} To repeat only this step, run assess_monitoring.")
                 return {"changed": False}
             return {"failed": True, "msg": message, "error_type": type(error).__name__}
@@ -74,26 +78,26 @@ class ActionModule(Action):
             request["parsed"] = {key: parse_config(bytes.fromhex(key).decode()) for key in result["unparsed"]}
         raise AlertingError("A server's configuration has changed during the assessment. Run it again.")
 
-    def _show(self, assessment: Mapping[str, Any], settings: Mapping[str, Any]) -> dict[str, Any]:
-        for lines, verdict in report.format_table(assessment):
-            Display().display("\n".join(lines) + "\n", color=COLORS.get(verdict))
-        if not self._task.check_mode:
-            files = write_report(Path(settings["directory"]), report.NAME, report.render_page(assessment), assessment)
-            Display().display(f"Page: {files[0]}\nJSON: {files[1]}")
-        limit = settings["fail_on"]
-        if limit != "never" and VERDICTS.index(report.find_worst(assessment)) >= VERDICTS.index(limit):
-            return {"failed": True, "msg": f"The assessment did not pass. Rows: {report.summarize(assessment)}."}
-        return {"changed": False}
+    def _show(
+        self, assessment: Mapping[str, Any], settings: AssessmentSettings, variables: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        namespace = settings.kubernetes if isinstance(settings.kubernetes, str) else ""
+        built = report.build_report(assessment, get_start_warnings(variables), list_inventories(variables), namespace)
+        show(built)
+        stem = Path(settings.assess_directory, report.NAME)
+        return conclude(built, assessment, stem, settings.assess_fail_on, check_mode=self._task.check_mode)
 
 
-def _choose_host(settings: Mapping[str, Any]) -> str:
-    if settings.get("kubernetes") or (settings["prometheus"] and find_installed(settings["promtool"])):
+def _choose_host(settings: PlaceSettings, hosts: list[str]) -> str:
+    if settings.kubernetes or (settings.prometheus and find_installed(settings.rules_promtool)):
         return "localhost"
-    if settings["hosts"]:
-        return str(settings["hosts"][0])
+    if hosts:
+        return hosts[0]
     inventory = "pass an inventory with the group prometheus"
-    if settings["prometheus"]:
-        raise ConfigError(f"The controller has no {settings['promtool']}. Install it from Prometheus, or {inventory}.")
+    if settings.prometheus:
+        raise ConfigError(
+            f"The controller has no {settings.rules_promtool}. Install it from Prometheus, or {inventory}."
+        )
     raise ConfigError(
         f"Set monitoring_prometheus to an address such as https://mon-1:9090, "
         "or monitoring_kubernetes to a namespace, or "
@@ -101,19 +105,19 @@ def _choose_host(settings: Mapping[str, Any]) -> str:
     )
 
 
-def _build_request(settings: Mapping[str, Any]) -> dict[str, Any]:
+def _build_request(settings: AssessmentSettings) -> dict[str, Any]:
     """Return the module's settings. Without an address, the host's own Prometheus is read as the role reads it."""
-    addresses = split_list(settings["prometheus"])
-    pods = select_cluster(settings["kubernetes"]) if settings.get("kubernetes") else None
+    addresses = settings.prometheus
+    pods = select_cluster(settings.kubernetes) if settings.kubernetes else None
     return {
         "kubernetes": pods,
-        "prometheus": addresses if addresses or pods else [settings["host_url"]],
-        "alertmanagers": split_list(settings["alertmanager"]),
-        "username": str(settings["username"]),
-        "ca_pem": read_certificates(settings["ca_cert"], "monitoring_ca_cert"),
-        "ca_file": "" if addresses or pods or settings["ca_cert"] else settings["host_ca_cert"],
-        "promtool": settings["promtool"],
-        "skip": split_list(settings["skip"]),
-        "ignore": split_list(settings.get("ignore", "")),
+        "prometheus": addresses if addresses or pods else [settings.rules_url],
+        "alertmanagers": settings.alertmanager,
+        "username": settings.username,
+        "ca_pem": read_certificates(controller_path(settings.ca_cert), "monitoring_ca_cert"),
+        "ca_file": "" if addresses or pods or settings.ca_cert else settings.rules_ca_cert,
+        "promtool": settings.rules_promtool,
+        "skip": settings.assess_skip,
+        "ignore": settings.kubernetes_ignore,
         "parsed": {},
     }

@@ -23,7 +23,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import OUTDATED
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import SECRET_ID, FirstRuns, Job
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import Facts
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts import agent, restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.installed import InstalledAgent
@@ -41,6 +40,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.se
     RestoreTestSettings,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_server import read_pod_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS

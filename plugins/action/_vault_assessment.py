@@ -6,28 +6,37 @@
 from __future__ import annotations
 
 import os
+from pathlib import Path
 from typing import Any
 
+from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.hosts import Host
+from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import ASSESSMENT_SPEC, assess_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.settings import AssessmentSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import (
+    collect_free_bytes,
+    collect_hosts,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_input import (
+    Finder,
+    describe_sites,
+    list_unread,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import list_login_secrets, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
 
-SPEC: dict[str, dict[str, Any]] = {
-    "vault": {"type": "dict", "required": True},
-    "options": {"type": "dict", "required": True},
-    "hosts": {"type": "list", "elements": "dict", "default": []},
-    "free_bytes": {"type": "dict", "default": {}},
-    "rto": {"type": SECONDS},
-}
+_INSPECTION = "__assess_agent"
 
 
 class ActionModule(Action):
@@ -41,14 +50,43 @@ class ActionModule(Action):
         if HVAC_IMPORT_ERROR is not None:
             return {"failed": True, "msg": missing_required_lib("hvac")}
         allow_ssh(task_vars, to_any_address=True)
-        args = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1])
-        given = {**args["vault"], **args["options"]}
-        hosts = [Host(**host) for host in args["hosts"]]
+        self._variables = task_vars or {}
+        self._reader = Reader("assess_vault", self._templar, self._variables)
+        self._given: dict[str, Any] = {}
         try:
-            options = validate_options("the assessment", {**CONNECTION_SPEC, **AUTH_SPEC, **ASSESSMENT_SPEC}, given)
-            if options["url"]:
-                options["url"] = normalize_address(options["url"])
-            result = assess_options(options, os.environ, hosts, args["free_bytes"], args["rto"])
-        except CustodesError as error:
-            result = {"failed": True, "msg": str(error)}
-        return mask_result(result, given, list_login_secrets(given))
+            settings = self._reader.read(AssessmentSettings)
+            assessment = self._mask(self._assess(settings))["assessment"]
+            built = report.build_report(assessment, get_start_warnings(self._variables))
+            show(built)
+            stem = Path(settings.directory, report.NAME)
+            return conclude(built, assessment, stem, settings.fail_on, check_mode=self._task.check_mode)
+        except (AnsibleError, CustodesError, OSError, ValueError) as error:
+            problem = hide(str(error), self._reader.seen, [])
+            return self._mask({"failed": True, "msg": f"Cannot assess the cluster. {problem}"})
+
+    def _mask(self, result: dict[str, Any]) -> dict[str, Any]:
+        return mask_result(result, self._given, list_login_secrets(self._given))
+
+    def _assess(self, settings: AssessmentSettings) -> dict[str, Any]:
+        variables = self._variables
+        finder = Finder(self._reader, self._templar, variables)
+        vault = finder.find_cluster()
+        self._given.update(controller_connection(vault))
+        directory = None if self._task.check_mode else Path(controller_path(settings.directory))
+        backup = finder.find_backup(vault, directory)
+        rpo = self._reader.get("vault_rpo")
+        others = {
+            "stores": [*backup.stores, *finder.read_stores("vault_escrow_stores")],
+            "rpo": backup.rpo if rpo in (None, "") else str(rpo),
+            "cluster_region": settings.region,
+            "seal_region": settings.seal_region,
+            "inventory": list_inventories(variables),
+            "sites": describe_sites(variables, "__assess_inspection"),
+        }
+        self._given.update({name: value for name, value in others.items() if value})
+        options = validate_options("the assessment", {**CONNECTION_SPEC, **AUTH_SPEC, **ASSESSMENT_SPEC}, self._given)
+        if options["url"]:
+            options["url"] = normalize_address(options["url"])
+        hosts, free_bytes = collect_hosts(variables, _INSPECTION), collect_free_bytes(variables, _INSPECTION)
+        unread = list_unread(backup.stores, variables)
+        return assess_options(options, os.environ, hosts, free_bytes, settings.rto, unread)

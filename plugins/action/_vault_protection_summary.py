@@ -11,12 +11,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_assessment_report import show
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.settings import ReportSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import explain_missing_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import recall_namespace
@@ -24,7 +23,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection im
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import record as pod_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import Results, summarize
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import (
+    Results,
+    Summary,
+    extend_report,
+    summarize,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
@@ -35,25 +39,22 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results
     collect_protected_hosts,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_input import describe_sites, list_unread
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
-    read_set,
     to_plain,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
 
 SPEC: dict[str, dict[str, Any]] = {
     "hosts": {"type": "list", "elements": "str", "required": True},
     "proof": {"type": "dict", "required": True},
-    "directory": {"type": "str", "required": True},
-    "cluster_region": {"type": "str", "default": ""},
-    "seal_region": {"type": "str", "default": ""},
-    "rto": {"type": SECONDS},
-    "sites": {"type": "dict", "default": {}},
 }
 
 
@@ -73,23 +74,30 @@ class ActionModule(Action):
         self._args, self._variables = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1]), task_vars or {}
         planned = to_plain(self._templar.template(self._variables["__vault_protect_controller_plan"]))
         plan = self._plan = ControllerPlan(**planned)
-        lines, failures = summarize(
-            self._args["proof"], self._collect(Registered.INSTALL), self._collect(Registered.VERIFY)
-        )
+        summary = summarize(self._args["proof"], self._collect(Registered.INSTALL), self._collect(Registered.VERIFY))
+        failures = list(summary.failures)
         state, has_changed = "The snapshots are scheduled.", False
         try:
             kit = self._write_kit()
-            state, has_changed = "The snapshots are scheduled, and the kit is written.", kit["changed"]
-            lines += [f"The recovery kit is in {kit['path']}.", *kit["notes"], *plan.notes]
-            Display().display("\n".join(lines))
-            directory = Path(controller_path(self._args["directory"])).absolute()
-            files = show(self._assess(), directory, check_mode=self._task.check_mode, is_brief=True)
+            has_changed = kit["changed"]
+            state = " ".join([f"The snapshots are scheduled, and the kit is in {kit['path']}.", *kit["advice"]])
+            files = self._report(summary, kit)
         except CustodesError as error:
             failures.append(hide(str(error), planned, [plan.kit_password, list_login_secrets(plan.connection)]))
         if not failures:
             return {"changed": has_changed, "files": files}
         problem = f"{' '.join(failures)} {state} Fix the cause, and run the playbook again."
         return {"changed": has_changed, "failed": True, "msg": problem}
+
+    def _report(self, summary: Summary, kit: Mapping[str, Any]) -> list[str]:
+        """Show the result with a new assessment, and return the files of that."""
+        settings = Reader("protect_vault", self._templar, self._variables).read(ReportSettings)
+        assessment, of_start = self._assess(settings), get_start_warnings(self._variables)
+        warnings = [*summary.failures, *of_start, *kit["notes"], *self._plan.notes]
+        brief = report.build_report(assessment, warnings, is_brief=True)
+        show(extend_report(brief, summary, kit["path"], kit["advice"]))
+        page, stem = report.build_report(assessment, of_start), Path(settings.directory, report.NAME)
+        return list(conclude(page, assessment, stem, check_mode=self._task.check_mode)["files"])
 
     def _collect(self, step: Registered) -> Results:
         return {host: to_plain(step.read(self._variables, host)) for host in self._args["hosts"]}
@@ -102,8 +110,9 @@ class ActionModule(Action):
         else:
             result = kit.write(plan.kit_password, plan.kit, check_mode=self._task.check_mode)
         earlier = self._variables.get(Registered.SERVERS.value, {}).get("notes", ())
-        notes = [*kit.advise_on_copies(plan.kit_password, plan.kit_before), *earlier, *result["notes"]]
-        return {**result, "notes": list(dict.fromkeys(notes))}
+        advice = kit.advise_on_copies(plan.kit_password, plan.kit_before)
+        notes = [note for note in dict.fromkeys([*earlier, *result["notes"]]) if note not in advice]
+        return {**result, "notes": notes, "advice": advice}
 
     def _write_with_namespace(self, kit: CurrentKit, job: Mapping[str, Any]) -> dict[str, Any]:
         """Write the kit of pods, and then its record. The backups work without the saved namespace."""
@@ -137,24 +146,29 @@ class ActionModule(Action):
         has_changed, of_job = pod_record.write_with_job(kubectl, request)
         return has_changed, warnings + of_job
 
-    def _assess(self) -> dict[str, Any]:
-        plan, args = self._plan, self._args
+    def _assess(self, settings: ReportSettings) -> dict[str, Any]:
+        plan, variables = self._plan, self._variables
         login, connection = plan.connection, Connection.from_options(plan.connection)
         # If this fails, the assessment says why.
         with suppress(CustodesError), auth.session(connection, login) as client:
             login = login if self._task.check_mode else choose_assessment_login(client) or login
         stores = [*plan.stores, *plan.escrow_stores]
-        inventory = [str(source) for source in self._variables["ansible_inventory_sources"] if Path(source).exists()]
-        regions = Regions(args["cluster_region"].strip(), args["seal_region"].strip())
-        sites, free = self._describe_sites(), collect_free_bytes(self._variables, Registered.INSPECTION.value)
-        hosts = collect_protected_hosts(self._variables)
+        inventory, regions = list_inventories(variables), Regions(settings.region.strip(), settings.seal_region.strip())
+        sites = describe_sites(variables, Registered.VERIFY.value)
+        hosts, free = collect_protected_hosts(variables), collect_free_bytes(variables, Registered.INSPECTION.value)
+        # In a kit, the variables still have the stores from before this run.
+        unread = [] if "vault_kit_url" in variables else list_unread(plan.stores, variables)
         return assess(
-            connection, login, os.environ, stores, plan.rpo, inventory, sites, regions, hosts, free, args["rto"]
+            connection,
+            login,
+            os.environ,
+            stores,
+            plan.rpo,
+            inventory,
+            sites,
+            regions,
+            hosts,
+            free,
+            settings.rto,
+            unread,
         )
-
-    def _describe_sites(self) -> Mapping[str, Any] | None:
-        if not (sites := self._args["sites"]):
-            return None
-        hosts, hostvars = [*sites["hosts"], *sites["standby_hosts"]], self._variables["hostvars"]
-        addresses = {host: read_set(hostvars[host], ["vault_api_addr"]).get("vault_api_addr", "") for host in hosts}
-        return {**sites, "addresses": addresses, "inspections": self._collect(Registered.VERIFY)}

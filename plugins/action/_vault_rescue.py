@@ -29,9 +29,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescu
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import find_obstacle
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import RECORD
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import to_bool
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_bool
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares

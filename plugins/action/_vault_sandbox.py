@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sa
     Candidate,
     choose_place,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import to_bool
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_bool
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import pod_selection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
@@ -68,7 +68,7 @@ class ActionModule(Action):
         return {"obstacle": obstacle}
 
     def _has_program(self) -> bool:
-        names = ("vault_escrow_binary", "vault_secrets_node", *pod_selection.VARIABLES)
+        names = ("vault_binary", "vault_escrow_binary", "vault_secrets_node", *pod_selection.VARIABLES)
         sources = read_set(self._variables["hostvars"]["localhost"], names)
         node = sources.pop("vault_secrets_node", {})
         is_named = "vault_binary" in node or any(sources.values())

@@ -49,7 +49,11 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender im
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import list_login_secrets, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
+    list_login_secrets,
+    read_task_variables,
+    to_plain,
+)
 
 Options = dict[str, Any]
 
@@ -82,7 +86,17 @@ class ActionModule(Action):
             lender = Lender.find(variables) if is_default_place and needs_node else None
         except (CustodesError, ValueError) as error:
             return {"failed": True, "msg": str(error)}
-        if is_default_place and not host:
+        is_here = is_default_place and not host
+        has_own_program = module == "vault_escrow_snapshot" and "vault_escrow_binary" in variables
+        program = read_task_variables(self._templar, variables, ["vault_binary"]).get("vault_binary")
+        if program and needs_node and not has_own_program:
+            if is_here:
+                given["vault_binary"] = program
+            else:
+                Display().warning(
+                    "The sandbox is on a host, so it does not run vault_binary, which is on the controller."
+                )
+        if is_here:
             given = operator_path(variables, given)
         if module == "vault_snapshot_diff_info" and not host:
             given = settle_diff(given)
@@ -97,7 +111,7 @@ class ActionModule(Action):
             if lender and module == "vault_escrow_snapshot" and "vault_escrow_seal_type" not in variables:
                 options["seal_type"] = lender.loan.seal_type
             if lender and not host:
-                result = self._run_here(lender, module, options, has_program="vault_escrow_binary" in variables)
+                result = self._run_here(lender, module, options, has_program=has_own_program or bool(program))
             else:
                 channel = Channel.open(self._low_level_execute_command, variables, host)
                 result = self._run_on(channel, module, options, secrets, lender)

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _check_selection
-short_description: (Internal) Fail if the selected hosts or tags exclude a required part of a playbook
+short_description: (Internal) Check the selected hosts, the tags and the variables of a playbook
 description:
   - This module is private to the playbooks of the collection, and can change in any release.
   - Run it once, with the tag C(always), in a play for C(all:localhost).
   - Delegate it to C(localhost). Otherwise, Ansible evaluates the connection settings of an unrelated host.
-  - It also warns about inventory files that Ansible misreads.
+  - It also warns about inventory files that Ansible misreads, misspelled variables, and synonyms that differ.
+  - Register its result as C(__custodes_start).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -28,6 +29,10 @@ attributes:
   idempotent:
     support: full
 options:
+  playbook:
+    description: Name of the playbook in C(meta/variables.yml).
+    type: str
+    required: true
   any_host_in:
     description: Host patterns. At least one host of each pattern must be selected.
     type: list
@@ -51,6 +56,7 @@ options:
 EXAMPLES = r"""
 - name: Check the selected hosts and tags
   custodes.security_dr._check_selection:
+    playbook: assess_vault
     any_host_in: [localhost]
   delegate_to: localhost
   run_once: true
@@ -58,6 +64,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+notices:
+  description: Warnings about the variables, which the result of the run repeats.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 msg:
   description: Reason why the playbook must not run.
   returned: failure

@@ -29,7 +29,7 @@ options:
   step:
     description: Step of the playbook.
     type: str
-    choices: [plan_assessment, show_assessment, plan_acceptance, show_acceptance, plan_rollout]
+    choices: [show_assessment, plan_acceptance, show_acceptance, plan_rollout]
     required: true
   settings:
     description: The playbook's variables, or the settings that the planning step has returned.
@@ -48,7 +48,7 @@ EXAMPLES = r"""
 RETURN = r"""
 settings:
   description: Validated settings for the later steps.
-  returned: after planning an assessment or an acceptance
+  returned: after planning an acceptance
   type: dict
   sample: {ids: [f3b9d0c4a17e52c8], operator: ada@laptop}
 """

@@ -33,7 +33,7 @@ options:
     choices: [choose_host, assess]
     default: assess
   settings:
-    description: The playbook's variables.
+    description: The request. The action adds the playbook's variables.
     type: dict
     required: true
   url_password:
@@ -45,7 +45,7 @@ EXAMPLES = r"""
 - name: Choose the host that runs promtool
   custodes.security_dr._monitoring_assessment:
     step: choose_host
-    settings: {prometheus: "https://mon-1:9090", promtool: promtool, hosts: [mon-1]}
+    settings: {hosts: [mon-1]}
 """
 
 RETURN = r"""

@@ -12,6 +12,7 @@ short_description: (Internal) Assess a cluster from the controller
 description:
   - This module is private to the playbook C(assess_vault), and can change in any release.
   - It does the work of M(custodes.security_dr.vault_assessment_info), and reaches the nodes through SSH if necessary.
+  - It reads the playbook's variables, and shows the report.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -25,40 +26,18 @@ attributes:
     support: none
   idempotent:
     support: full
-options:
-  vault:
-    description: Connection and login options of that module.
-    type: dict
-    required: true
-  options:
-    description: Its other options.
-    type: dict
-    required: true
-  hosts:
-    description: Raft ID of each host, and the state of its agent.
-    type: list
-    elements: dict
-    default: []
-  free_bytes:
-    description: Free disk space in the server's data directory, or null, by host.
-    type: dict
-    default: {}
-  rto:
-    description: Recovery time objective, in seconds or as a duration. By default, that of the recovery.
-    type: raw
 """
 
 EXAMPLES = r"""
-- name: Read the cluster and its stores
+- name: Show what the cluster would survive
   custodes.security_dr._vault_assessment:
-    vault: {}
-    options: {rpo: 30m}
 """
 
 RETURN = r"""
-assessment:
-  description: As in M(custodes.security_dr.vault_assessment_info).
+files:
+  description: Paths of the page and of the JSON.
   returned: success
-  type: dict
-  sample: {format: 1}
+  type: list
+  elements: str
+  sample: [/home/ada/vault-assessment.html, /home/ada/vault-assessment.json]
 """

@@ -36,25 +36,6 @@ options:
     description: Result of the step C(prove) of M(custodes.security_dr.vault_protection).
     type: dict
     required: true
-  directory:
-    description: Directory for the page and the JSON of the assessment.
-    type: str
-    required: true
-  cluster_region:
-    description: As in M(custodes.security_dr.vault_assessment_info).
-    type: str
-    default: ""
-  seal_region:
-    description: As in M(custodes.security_dr.vault_assessment_info).
-    type: str
-    default: ""
-  rto:
-    description: Recovery time objective, in seconds or as a duration. By default, that of the recovery.
-    type: raw
-  sites:
-    description: With two sites, the result of M(custodes.security_dr.vault_active_site).
-    type: dict
-    default: {}
 """
 
 EXAMPLES = r"""
@@ -62,7 +43,6 @@ EXAMPLES = r"""
   custodes.security_dr._vault_protection_summary:
     hosts: [vault-1]
     proof: {text: Proven., has_failed: false}
-    directory: .
 """
 
 RETURN = r"""

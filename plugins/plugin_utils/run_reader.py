@@ -20,7 +20,6 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import VAULT_CA
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
@@ -32,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.se
     RunSettings,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option, read_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_route import find_route

@@ -27,11 +27,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.untruste
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import INTERPRETER
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import sandbox_jobs
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.jobs import describe_test_units
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sandbox_host import SandboxHost
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.saved_agent import SavedAgent
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import RestoreTestSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import without_verbosity
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set

@@ -14,6 +14,7 @@ from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fixes import PLACEHOLDER
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.report import build_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import (
     describe_kit,
     write_kit_record,
@@ -30,6 +31,7 @@ from lab.binaries import server
 from lab.disasters import start_worlds
 from lab.playbook import ROOT, Playbook, take_snapshot
 from lab.processes import free_port
+from lab.reports import as_words
 
 
 @pytest.fixture(scope="module")
@@ -150,6 +152,19 @@ def test_the_documented_policy_sees_what_a_weak_token_cannot(world):
     verdicts = [{name: row.get("verdict") for name, row in world.assess(one).items()} for one in (enough, None)]
     assert verdicts[0] == verdicts[1]
     assert "unknown" not in verdicts[0].values()
+
+
+@pytest.mark.both_products
+def test_a_token_that_has_ended_is_the_first_cause_and_stands_once(world):
+    world.cron()
+    tokens = world.cluster.client().auth.token
+    token = tokens.create()["auth"]["client_token"]
+    tokens.revoke(token)
+    report = build_report(assess(world.connection, {"token": token}, {}, [world.store]))
+    assert "token is not valid" in report.attention[0].text
+    assert "login" in report.attention[0].fix.command
+    assert as_words(report).count("token is not valid") == 1
+    assert "Missing permission" not in as_words(report)
 
 
 def test_an_unreachable_cluster_is_unknown(world):

@@ -20,6 +20,7 @@ from lab.alertmanager import Alertmanager
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
 from lab.receiver import Receiver
+from lab.reports import as_text
 from lab.watched import Watched, build_our_routes, build_our_rules, find_promtool, read_stack, write_rules
 
 pytestmark = pytest.mark.extra
@@ -102,7 +103,7 @@ class Alerting:
 
     def predict(self):
         assessment = assess(read_stack(self.servers[0].url), find_promtool())
-        sys.stdout.writelines(f"{line}\n" for lines, _verdict in report.format_table(assessment) for line in lines)
+        sys.stdout.write(f"{as_text(report.build_report(assessment))}\n")
         return {row["id"]: row["cases"][0] for row in assessment["rows"]}
 
     def fail(self, row):

@@ -155,7 +155,9 @@ def incident(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Inc
         "vault_secrets_vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": token},
         "vault_secrets_store": {"type": "filesystem", "path": str(directory / "store")},
         "vault_recovery_snapshot": "previous",
-        "vault_secrets_node": node,
+        # As without a cluster, this variable replaces the program of the node.
+        "vault_binary": node["vault_binary"],
+        "vault_secrets_node": {**node, "vault_binary": "/missing/vault"},
         "vault_secrets_paths": ["secret/pay/", "kv1/", "sys/*", "auth/", "pki/"],
         "vault_secrets_directory": str(directory / "out"),
         "vault_secrets_confirm": f"{count} single",

@@ -30,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content i
     ENTRY_POINTS,
     SITE_ENTRY_POINTS,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
 
 from .binaries import OPENBAO, Program, binary, vault_binary
 from .debian import debian_program
@@ -240,6 +241,8 @@ def _variables(playbook: str) -> frozenset[str]:
     """Return the variables of a playbook, its imported playbooks, and all roles that these use."""
     text = (ROOT / playbook).read_text()
     known = set(_VARIABLE.findall(text))
+    if (name := Path(playbook).stem) in (registry := load_registry()).playbooks:
+        known.update(registry.list_read_by(name))
     for imported in re.findall(r"import_playbook: (?:\S*\.)?([\w-]+\.yml)", text):
         known |= _variables(f"playbooks/{imported}")
     roles = list(re.findall(rf"{re.escape(COLLECTION)}(\w+)", text))

@@ -24,6 +24,7 @@ from ansible.utils.vars import merge_hash
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.cli import COMMANDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
 from lab.situations import read_rules
 from tools.checkout import ROOT, list_private_plugins, read_galaxy, role_defaults
 
@@ -36,6 +37,13 @@ Api = dict[str, dict[str, Any]]
 Released = dict[str, list[dict[str, Any]]]
 """Each set of properties that a path has had in a release, such as ``[{"type": "int"}, {"type": "raw"}]``."""
 Entries = Iterator[tuple[str, dict[str, Any]]]
+
+NEVER_VARIABLES = (
+    *("age_recipients", "allowed_signers", "look_back_days", "max_requests_per_second", "inventory_hostname"),
+    *("deploy_vault", "recover_vault", "log_marker_info", "vault_server"),
+    *("dr_drill_controller", "vault_canary", "vault_restore_test", "vault_site_b"),
+)
+"""The record has these options, playbooks and groups as variables, because the playbooks' comments named them."""
 
 
 def _describe(item: Mapping[str, Any], *keys: str) -> dict[str, Any]:
@@ -79,20 +87,6 @@ def list_plugins() -> Entries:
             yield from _list_plugin(f"{kind}/{file.stem}", file)
 
 
-def list_playbook_variables(header: str, plays: str) -> set[str]:
-    """Return the variables that the header comment of a playbook documents.
-
-    An entry, ``# NAME, NAME  Description``, always counts, because a task file or an action can read the variable.
-    A name in a sentence counts only if the plays use it, because it can also be a module or an option.
-    """
-    entries = re.findall(r"(?m)^# (\w+(?:, \w+)*)  ", header)
-    variables = {name for entry in entries for name in entry.split(", ")}
-    for name in re.findall(r"(?<![.\w/])[a-z]+(?:_[a-z0-9]+)+\b(?![./]\w)", header):
-        if re.search(rf"(?<![.\w]){name}\b", plays):
-            variables.add(name)
-    return variables
-
-
 def _list_roles_and_playbooks() -> Entries:
     for file in ROOT.glob("roles/*/meta/argument_specs.yml"):
         yield (path := f"role/{file.parts[-3]}"), {}
@@ -102,12 +96,10 @@ def _list_roles_and_playbooks() -> Entries:
         for spec in yaml.safe_load(file.read_text())["argument_specs"].values():
             options = {name: option | plain.get(name, {}) for name, option in spec["options"].items()}
             yield from _list_fields(f"{path}/variable", options)
-            yield from ((f"variable/{name}", {}) for name in options)
+    yield from ((f"variable/{name}", {}) for name in load_registry().list_settings())
     for file in ROOT.glob("playbooks/*.yml"):
         yield (path := f"playbook/{file.stem}"), {}
-        header, _start, plays = file.read_text().partition("\n- name:")
-        yield from ((f"variable/{name}", {}) for name in list_playbook_variables(header, plays))
-        for tags in re.findall(r"(?m)^ +tags: (.+)", plays):
+        for tags in re.findall(r"(?m)^ +tags: (.+)", file.read_text()):
             yield from ((f"{path}/tag/{tag}", {}) for tag in re.findall(r"\w+", tags))
 
 
@@ -279,6 +271,7 @@ def add_release(released: Released, api: Api) -> Released:
 def compare_with_releases(api: Api, released: Released) -> list[str]:
     """Return the breaking changes of an API, which also provides its earlier names."""
     kept: Api = {f"module/{module}/return/{key}": {} for module, key in renamed.KEPT_RESULTS}
+    kept |= {f"variable/{name}": {} for name in NEVER_VARIABLES}
     return list_breaks(released, add_earlier_names(api | kept, list_earlier_names(api)))
 
 

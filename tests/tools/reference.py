@@ -25,6 +25,7 @@ from lab.situations import SITUATIONS, read_rules
 from tools import metric_tables
 from tools.checkout import ROOT
 from tools.earlier_names import earlier_names
+from tools.variable_tables import playbook_variables, synonyms
 
 LIST = ROOT / "docs" / "reference" / "contents.md"
 DETECTION = ROOT / "docs" / "reference" / "host-detection-rules.md"
@@ -32,6 +33,7 @@ COVERAGE = ROOT / "docs" / "reference" / "host-detection-coverage.md"
 ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 METRICS = ROOT / "docs" / "reference" / "metrics.md"
 UPGRADING = ROOT / "docs" / "reference" / "upgrading.md"
+VARIABLES = [ROOT / "docs" / "reference" / name for name in ("variables.md", "playbook-variables.md")]
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
 BUILDING_BLOCK = "custodes.security_dr.building_block"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
@@ -128,7 +130,7 @@ def thresholds() -> str:
 
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
-    tables = [roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names]
+    tables = [roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names, playbook_variables, synonyms]
     tables += metric_tables.TABLES.values()
     generators = {table.__name__: table for table in tables}
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
@@ -136,7 +138,7 @@ def regenerate(path: Path) -> str:
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
-    files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, UPGRADING, RUNBOOKS]
+    files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, UPGRADING, RUNBOOKS, *VARIABLES]
     outdated = [path for path in files if path.read_text() != regenerate(path)]
     for path in outdated:
         if arguments == ["--check"]:

@@ -8,7 +8,9 @@ from __future__ import annotations
 import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.settings import AssessmentSettings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 from tools.checkout import ROOT
 
 pytestmark = pytest.mark.parametrize("empty", [None, ""])
@@ -25,16 +27,9 @@ def test_an_action_ignores_it_but_keeps_a_value_that_turns_a_setting_off(empty):
 
 
 def test_the_assessment_gets_its_defaults(empty):
-    given = dict.fromkeys(("vault_rpo", "vault_assess_region", "vault_assess_fail_on"), empty)
-    variables = load("playbooks/assess_vault.yml")[-1]["tasks"][-1]["vars"]
-    read, show = load("playbooks/tasks/assess.yml")
-    options = {
-        **read["custodes.security_dr._vault_assessment"]["options"],
-        **show["custodes.security_dr.vault_assessment_report"],
-    }
-    templar = Templar(DataLoader(), {**variables, **given, "__assess_inputs": {"rpo": None}})
-    rendered = templar.template({name: options[name] for name in ("rpo", "cluster_region", "fail_on")})
-    assert to_plain(rendered) == {"fail_on": "never"}
+    given = dict.fromkeys(("vault_recovery_rto", "vault_assess_region", "vault_assess_fail_on"), empty)
+    settings = Reader("assess_vault", Templar(DataLoader(), given), given).read(AssessmentSettings)
+    assert (settings.region, settings.fail_on, settings.rto) == ("", "never", 900)
 
 
 @pytest.mark.parametrize(

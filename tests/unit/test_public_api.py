@@ -13,7 +13,6 @@ from tools.public_api import (
     add_release,
     compare_with_releases,
     list_breaks,
-    list_playbook_variables,
     read_api,
     read_record,
 )
@@ -31,11 +30,6 @@ def test_the_api_of_every_release_is_provided():
     assert read_galaxy()["version"] in releases.values(), "run `make release`"
     breaks = compare_with_releases(read_api(), released)
     assert not breaks, "\n".join(breaks)
-
-
-def test_a_documented_variable_is_public_even_if_only_an_action_reads_it():
-    header = "# Set in_play, as in other_playbook.\n#\n# first_answer, second_answer  Answers, such as an_option."
-    assert list_playbook_variables(header, "hosts: '{{ in_play }}'") == {"in_play", "first_answer", "second_answer"}
 
 
 @pytest.mark.parametrize(

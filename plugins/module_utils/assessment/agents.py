@@ -52,6 +52,11 @@ def check_agents(estate: Estate) -> Iterator[Finding]:
             yield finding
 
 
+def count_running_agents(estate: Estate) -> int:
+    """Return the number of hosts on which a running timer was seen."""
+    return sum(host.timer in _ACTIVE for host in estate.hosts or ())
+
+
 def _find_outage(estate: Estate) -> Finding | None:
     """Return the reason why the present leader's data may not reach the store."""
     if not _uses_agents(estate):

@@ -95,7 +95,7 @@ def _describe(health: NodeHealth) -> Cluster:
     problem = health.problem or health.replication_problem or ""
     if not problem and not health.serving:
         problem = f"{health.url} {'has no leader' if health.http_status == 429 else f'is {health.state}'}."
-    unknown, seal = Unknown("The cluster could not be read."), health.seal or {}
+    unknown, seal = Unknown(problem or "The cluster could not be read."), health.seal or {}
     return Cluster(
         url=health.url,
         problem=problem,
@@ -104,7 +104,9 @@ def _describe(health: NodeHealth) -> Cluster:
         product=health.product or "",
         version=health.version or "",
         storage=health.storage_type or "",
-        seal=(seal.get("type") or "auto") if seal and health.initialized else Unknown("The seal status is not known."),
+        seal=(seal.get("type") or "auto")
+        if seal and health.initialized
+        else Unknown(problem or "The seal status is not known."),
         threshold=seal.get("threshold") or 0,
         shares=seal.get("shares") or 0,
         applied_index=health.raft_applied_index or 0,
@@ -137,7 +139,7 @@ def _read_with_login(
 
     def read(reader: Callable[[Survey], _Fact], permission: str) -> _Fact | Unknown:
         if not client.token:
-            return Unknown(no_login, permission)
+            return Unknown(no_login, permission, lacks_login=True)
         try:
             return reader(Survey(client))
         except VaultPermissionError:
@@ -145,9 +147,9 @@ def _read_with_login(
             if refusal and client.owns_token:
                 # Another permission does not help if Vault refuses every token of this login.
                 return Unknown(str(refusal))
-            return Unknown(str(refusal or "Permission denied."), permission)
+            return Unknown(str(refusal or "Permission denied."), permission, lacks_login=bool(refusal))
         except VaultAuthError:
-            return Unknown("The token is not valid.", permission)
+            return Unknown(str(find_refusal() or "The token is not valid."), permission, lacks_login=True)
         except (VaultError, SnapshotError) as error:
             return Unknown(str(error))
         except LookupError as error:

@@ -248,7 +248,12 @@ def _lose_key_share(estate: Estate) -> Verdict:
     spare = cluster.shares - cluster.threshold
     if spare > 0:
         why = f"{cluster.threshold} of {cluster.shares} key shares unseal the cluster, so {spare} may be lost."
-        return Verdict(SURVIVES, NONE, f"{why} No backup replaces more.", needs=list_present_keys(cluster))
+        return Verdict(
+            SURVIVES,
+            NONE,
+            f"{why} If more shares are lost, no backup can be unsealed.",
+            needs=list_present_keys(cluster),
+        )
     why = f"The seal needs {cluster.threshold} of {cluster.shares} key shares, so none may be lost."
     return Verdict(FAILS, ALL, f"{why} The fix starts a rekey, which the key holders finish.", estate.fixes.rekey())
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from ..backup.schedule import DEFAULT_RPO, MIN_RPO
 from ..catalog.kit_record import KitRecord
 from ..recovery.engine.settings import Settings
-from .facts import Backups, Cluster, Log, Regions, Snapshot, Standby, Unknown
+from .facts import Backups, Cluster, Log, Regions, Snapshot, Standby, Unknown, Unread
 from .fixes import Fixes
 from .hosts import Host
 from .places import Places
@@ -80,6 +80,7 @@ class Estate:
         hosts: the nodes and the backup hosts of the inventory, or None to leave the agents unchecked.
         free_bytes: the free disk space for the data of each node in the inventory, or None if it was not read.
         rto: the recovery time objective in seconds.
+        way_out: the playbook that would recover from the disaster that is being judged.
     """
 
     cluster: Cluster
@@ -92,6 +93,8 @@ class Estate:
     hosts: Sequence[Host] | None = None
     free_bytes: Mapping[str, int | None] = field(default_factory=dict)
     rto: float = Settings.rto
+    unread: Sequence[Unread] = ()
+    way_out: str = "recover_vault"
 
     @property
     def snapshots(self) -> list[Snapshot]:
@@ -158,7 +161,9 @@ class Estate:
     def unknown(self, cause: Unknown, context: str = "", fix: str = "") -> Verdict:
         """Return the verdict for a fact that is not known. A missing permission has a fix of its own."""
         why = f"{context} {cause.reason}".strip()
-        if cause.permission:
+        if cause.lacks_login:
+            fix = self.fixes.log_in()
+        elif cause.permission:
             why += f" Missing permission: {cause.permission}."
             fix = self.fixes.assess(profile="PROFILE") if cause.permission.startswith("s3:") else self.fixes.log_in()
         elif self.cluster.problem:

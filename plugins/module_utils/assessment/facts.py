@@ -22,10 +22,22 @@ RUNNING, DISABLED, STOPPED, MISSING, UNSEEN = "running", "disabled", "stopped", 
 
 @dataclass(frozen=True)
 class Unknown:
-    """A fact that could not be read. `permission` is set if that permission would reveal the fact."""
+    """A fact that could not be read. `permission` is set if that permission would reveal the fact.
+
+    If the run `lacks_login`, nothing shows that the user lacks that permission.
+    """
 
     reason: str
     permission: str = ""
+    lacks_login: bool = False
+
+
+class Unread(NamedTuple):
+    """The label of an assessed store that a playbook would not read with the variables of this run, and why."""
+
+    playbook: str
+    store: str
+    reason: str
 
 
 class Follower(NamedTuple):

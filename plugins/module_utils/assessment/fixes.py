@@ -15,12 +15,12 @@ from urllib.parse import quote
 
 from ..catalog.escrows import locate_escrow
 from ..net.kubectl import Kubectl
+from ..report.commands import format_playbooks
 from ..stores.identity import identify
 from ..vault.products import OPENBAO
 from .facts import Backups, Cluster, Lock, Regions
 from .places import PORTABLE_SEALS, Places
 
-COLLECTION = "custodes.security_dr"
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}
 PLACEHOLDER = re.compile(r"\b(?:BUCKET|CURRENT_INVENTORY|NEW_NODE|PROFILE|(?:STORE|CLUSTER|SEAL)_REGION|SEAL\.yml)\b")
 """The words that stand for a value that the assessment was not given."""
@@ -42,15 +42,6 @@ def format_span(seconds: float) -> str:
     whole = round(seconds)
     unit, size = next(one for one in (("d", 86400), ("h", 3600), ("m", 60), ("s", 1)) if whole % one[1] == 0)
     return f"{whole // size}{unit}"
-
-
-def _playbooks(*names: str, inventory: Sequence[str] = (), **variables: str) -> str:
-    words = ["ansible-playbook", *(word for source in inventory for word in ("-i", source))]
-    words += [f"{COLLECTION}.{name}" for name in names]
-    for name, value in variables.items():
-        # Ansible splits NAME=VALUE at spaces, and reads quotes and backslashes in it.
-        words += ["-e", json.dumps({name: value}) if re.search(r"[\s'\"\\]", value) else f"{name}={value}"]
-    return shlex.join(words)
 
 
 @dataclass(frozen=True)
@@ -103,9 +94,9 @@ class Fixes:
     def _run(self, playbook: str, inventory: Sequence[str], variables: Mapping[str, str]) -> str:
         """Return a playbook for this cluster. Pods need no inventory."""
         if not (pods := self.cluster.pods):
-            return _playbooks(playbook, inventory=inventory, **variables)
+            return format_playbooks(playbook, inventory=inventory, **variables)
         selection = f"{pods.namespace}/{pods.name}"
-        command = _playbooks(playbook, inventory=self.inventory, vault_kubernetes=selection, **variables)
+        command = format_playbooks(playbook, inventory=self.inventory, vault_kubernetes=selection, **variables)
         access = shlex.quote(json.dumps({"vault_recovery_kubernetes": pods.access}))
         return f"{command} -e {access}" if pods.access else command
 
@@ -137,7 +128,7 @@ class Fixes:
     def switch_to(self, site: str) -> str:
         """Return the playbook that makes the site ``A`` or ``B`` active, and the other one its standby or stopped."""
         playbook = "fail_over_vault" if site == "B" else "fail_back_vault"
-        return _playbooks(playbook, inventory=self.inventory or ["inventory"])
+        return format_playbooks(playbook, inventory=self.inventory or ["inventory"])
 
     def log_in(self) -> str:
         """Return the assessment with another token, for which the product's client asks."""
@@ -212,7 +203,7 @@ class Fixes:
             return self.protect()
         if self.cluster.pods:
             return self.protect_elsewhere()
-        command = _playbooks(
+        command = format_playbooks(
             "snapshot_vault",
             "escrow_vault_snapshot",
             vault_snapshot_nodes=self.cluster.url,

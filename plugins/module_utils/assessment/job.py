@@ -17,8 +17,9 @@ from ..stores.options import STORES_SPEC
 from ..vault.connection import Connection
 from . import disasters
 from .cluster import observe_cluster
-from .estate import Estate, Verdict
-from .facts import Regions
+from .coverage import describe_coverage
+from .estate import SURVIVES, Estate, Verdict
+from .facts import Regions, Unread
 from .findings import list_findings
 from .hosts import Host
 from .kit import judge_rebuild
@@ -52,6 +53,7 @@ def assess_options(
     hosts: Sequence[Host] = (),
     free_bytes: Mapping[str, int | None] | None = None,
     rto: float | None = None,
+    unread: Sequence[Unread] = (),
 ) -> dict[str, Any]:
     """Return the result of vault_assessment_info for its validated options. Raises CustodesError."""
     if options["rpo"] is not None and options["rpo"] <= 0:
@@ -60,7 +62,7 @@ def assess_options(
     regions = Regions((options["cluster_region"] or "").strip(), (options["seal_region"] or "").strip())
     connection = Connection.from_options(options)
     assessment = assess(
-        connection, options, environ, stores, rpo, inventory, options["sites"], regions, hosts, free_bytes, rto
+        connection, options, environ, stores, rpo, inventory, options["sites"], regions, hosts, free_bytes, rto, unread
     )
     return {"changed": False, "assessment": assessment}
 
@@ -77,22 +79,26 @@ def assess(
     hosts: Sequence[Host] | None = None,
     free_bytes: Mapping[str, int | None] | None = None,
     rto: float | None = None,
+    unread: Sequence[Unread] = (),
 ) -> dict[str, Any]:
     """Observe a cluster and its stores, and return the assessment. Raises CustodesError only for invalid options."""
     standby, url = observe_sites(connection, sites) if sites else (None, connection.url)
     cluster = observe_cluster(replace(connection, url=url), options, environ, needs_keys=bool(stores or sites))
     backups = observe_stores(stores, cluster, time.time())
     estate = Estate(cluster, backups, time.time(), rpo, inventory, standby, regions or Regions(), hosts)
-    return conclude(replace(estate, free_bytes=free_bytes or {}, rto=rto or estate.rto))
+    return conclude(replace(estate, free_bytes=free_bytes or {}, rto=rto or estate.rto, unread=unread))
 
 
 def conclude(estate: Estate) -> dict[str, Any]:
     """Return the assessment in the format FORMAT. This sends no request."""
     cluster, rebuild = estate.cluster, judge_rebuild(estate)
-    rows = {
-        name: {"id": name, "title": title, **_describe(add_proof(estate, name, judge(estate)))}
-        for name, title, judge in DISASTERS
-    }
+    rows = {}
+    for name, title, judge in DISASTERS:
+        way_out = "recover_vault_secrets" if name == "secret_deleted" else "recover_vault"
+        readable = replace(estate, way_out=way_out)
+        verdict = add_proof(readable, name, judge(readable))
+        covers = describe_coverage(readable, name) if verdict.verdict == SURVIVES else ""
+        rows[name] = {"id": name, "title": title, **_describe(verdict), "covers": covers}
     if estate.snapshots and not cluster.pods:
         rows["cluster_lost"]["why"] += f" {rebuild.why}"
     return {

@@ -36,6 +36,9 @@ def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> V
             return Verdict(FAILS, UNKNOWN, why, fixes.protect_elsewhere())
         return Verdict(FAILS, ALL, why, fixes.protect())
     verdict = _judge_snapshot(estate, store, snapshot, any_age)
+    for playbook, label, reason in estate.unread:
+        if verdict.verdict == SURVIVES and (playbook, label) == (estate.way_out, store.label):
+            return Verdict(UNKNOWN, UNKNOWN, reason)
     # A snapshot without a manifest is from another tool, which needs no agent.
     if snapshot.manifest and not any_age:
         verdict = require_backups(estate, verdict)

@@ -6,12 +6,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from functools import cached_property
 from pathlib import Path
 from typing import Any
-
-from .files import new_file, write_json
 
 SHARED_TEMPLATES = [Path(__file__).with_name(name) for name in ("page.html.j2", "macros.html.j2")]
 VERDICT_SYMBOLS = {"passed": "\N{CHECK MARK}", "failed": "\N{BALLOT X}", "skipped": "-", "aborted": "!"}
@@ -67,15 +65,6 @@ class Page:
         )
         environment.filters.update(self._filters)
         return environment.get_template(self._file.name)
-
-
-def write_report(directory: Path, name: str, page: str, record: Mapping[str, Any]) -> list[Path]:
-    """Write NAME.html and NAME.json, and return their paths. Raises FileError."""
-    page_file, record_file = directory / f"{name}.html", directory / f"{name}.json"
-    with new_file(page_file) as file:
-        file.write(page.encode())
-    write_json(record_file, dict(record))
-    return [page_file, record_file]
 
 
 def svg_markup(svg: str) -> Any:

@@ -52,7 +52,10 @@ def _check_name(inventory: Inventory, name: str) -> None:
     if is_snapshot_name(name) or "/" in name or any(copy.entry.name == name for copy in inventory.copies):
         return
     if parse_cutoff(name):
-        raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
+        raise SnapshotError(
+            f"The time '{name}' has no time zone. Write the date, the time and the zone without a blank, such as "
+            "2026-11-24T05:30:00Z for UTC, because -e NAME=VALUE ends a value at its first blank."
+        )
     raise SnapshotError(
         f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', the name of a file in the store, or a time "
         "such as 2026-11-24T05:30:00Z."

@@ -11,13 +11,13 @@ from contextlib import suppress
 from typing import Any, cast
 
 from ..base.errors import ProtectionError, RefusedError, S3Error, StoreError
+from ..settings.declaration import Options
 from ..stores import open_store
 from ..stores.credentials import has_credentials
 from ..stores.identity import identify
 from ..stores.regions import is_aws
 from ..stores.s3_encryption import is_chosen, list_choices, open_for_tests, read_default_key, try_upload
 from ..stores.sdk import SdkStore
-from .declaration import Options
 
 _OF_THE_CONTROLLER = ("profile", "ca_cert", "age_identity", "log_key")
 _READ_ACTIONS = ("s3:ListBucket", "s3:ListBucketVersions", "s3:GetObject", "s3:GetObjectVersion", "kms:Decrypt")

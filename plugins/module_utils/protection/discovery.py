@@ -16,6 +16,7 @@ from ..base.files import new_file
 from ..base.paths import make_directory
 from ..base.secret_values import clean_secrets
 from ..kit.store_access import find_exported_key
+from ..settings.declaration import Options
 from ..stores.credentials import CREDENTIALS
 from ..stores.spec import StoreSpec
 from ..vault import auth
@@ -26,7 +27,6 @@ from ..vault.health import read_health
 from ..vault.own_objects import RECOVERY, SNAPSHOT
 from ..vault.products import read_variable
 from . import storage
-from .declaration import Options
 from .nodes import Host
 from .observation import LOGINS
 

@@ -11,12 +11,12 @@ from dataclasses import asdict
 from ..backup.recovery_kit import drop_backup_options
 from ..kit.content import Content, Request
 from ..kit.former_stores import HISTORY, extend_history
+from ..settings.declaration import Kept, Options
 from ..stores.spec import StoreSpec
 from ..vault.connection import Connection
 from ..vault.own_objects import CANARY, RECOVERY
 from . import storage
 from .access import Logins
-from .declaration import Kept, Options
 from .hosts.plans import describe_seal, list_servers
 from .merge import select_kept
 from .observation import LOGINS, list_escrow_stores

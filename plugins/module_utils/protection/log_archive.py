@@ -11,9 +11,9 @@ from typing import Any
 
 from ..backup.objective import explain_refusal
 from ..base.errors import ProtectionError
+from ..settings.declaration import Options
 from ..stores.spec import StoreSpec, read_stores
 from ..vault.products import is_enterprise
-from .declaration import Options
 from .host import find_log_obstacle
 from .observation import Cluster
 from .run import Run

@@ -19,7 +19,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from .declaration import Basis, Kept, Options, Setting, Settings, Variables
+from ..settings.declaration import Basis, Kept, Options, Setting, Settings, Variables
 
 
 @dataclass(frozen=True)

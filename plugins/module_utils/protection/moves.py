@@ -13,10 +13,10 @@ from ..base.redaction import find_inline_secrets
 from ..catalog.kit_record import KitRecord, describe_kit, explain_missing_note, leave_note, write_everywhere
 from ..kit.former_stores import list_with_keys
 from ..kit.staleness import for_record
+from ..settings.declaration import Options
 from ..stores import open_store
 from ..stores.identity import Identity
 from ..stores.spec import StoreSpec
-from .declaration import Options
 
 NO_RECORD = "Cannot record the kit in the store, so its copies may be misjudged until protect_vault succeeds."
 

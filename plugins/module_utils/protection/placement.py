@@ -11,8 +11,8 @@ from enum import Enum, auto
 
 from ..offline.node_options import SEAL_TYPES
 from ..offline.sandbox import NO_BUBBLEWRAP
+from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
-from .declaration import Options
 from .host import Facts
 from .nodes import Host
 from .observation import Cluster

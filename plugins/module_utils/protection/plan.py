@@ -12,9 +12,10 @@ from enum import Enum, auto
 from ..assessment.fixes import format_span
 from ..backup.schedule import HOUR, get_interval
 from ..catalog.escrows import Fit
+from ..settings.declaration import Options
+from ..settings.parsers import to_bool
 from ..stores.spec import StoreSpec
 from . import access, log_archive
-from .declaration import Options
 from .nodes import Host
 from .observation import Cluster, Protection
 from .placement import Place, Placement
@@ -22,7 +23,6 @@ from .pods.target import Target
 from .run import Run
 from .sandbox_place import SandboxPlace
 from .saved_agent import HEARTBEAT, POD_HEARTBEAT
-from .settings import to_bool
 
 _GIVE_SHARES = "Enter them at the prompt, or set vault_key_shares"
 

@@ -14,6 +14,7 @@ from dataclasses import replace
 
 from ..base.errors import ProtectionError, VaultError
 from ..offline import sandbox
+from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
 from ..vault import approle
 from ..vault.client import VaultClient
@@ -21,7 +22,6 @@ from ..vault.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, ge
 from ..vault.products import OPENBAO
 from . import access, log_archive, moves, own_connection, proof
 from .access import Logins
-from .declaration import Options
 from .former_hosts import plan_cleanup
 from .hosts.plans import HostPlanner, ask_test_node, describe_pod_proof
 from .kit_options import PREVIOUS, describe_kit

@@ -12,10 +12,10 @@ from typing import Any
 
 from ..base.errors import CustodesError, ProtectionError
 from ..notify import heartbeat
+from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
 from ..vault.auth import find_token
 from ..vault.key_shares import parse_key_shares
-from .declaration import Options
 from .run import Run
 from .storage import choose_heartbeat_proxy
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 from ..base.errors import KubectlError, ProtectionError
 from ..node.agent_jobs import ADDED_STORES
+from ..settings.parsers import to_bool
 from ..vault import approle
 from ..vault.client import VaultClient
 from ..vault.health import read_health
@@ -22,7 +23,6 @@ from .pods.manifest import NAME
 from .pods.target import open_for_cronjob
 from .questions import confirm
 from .run import Run
-from .settings import to_bool
 
 _KEPT = "The snapshots and the recovery kit stay, and the kit still recovers those snapshots."
 

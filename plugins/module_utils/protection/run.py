@@ -11,9 +11,9 @@ from functools import cached_property
 from typing import Any
 
 from ..backup.objective import Objective
+from ..settings.declaration import Basis, Kept, Options, Variables
 from ..stores.spec import StoreSpec, read_stores
 from . import saved_agent
-from .declaration import Basis, Kept, Options, Variables
 from .hosts.installed import InstalledAgent, read_test_settings
 from .merge import Installed, merge, select_kept
 from .nodes import Host

@@ -18,8 +18,8 @@ from ..node.agent_environment import INTERPRETER
 from ..offline.local_server import LocalServer, run_program
 from ..offline.node_options import NodeOptions
 from ..offline.sandbox import find_obstacle
+from ..settings.declaration import Options
 from ..stores.spec import StoreSpec, read_stores
-from .declaration import Options
 from .host import Facts, inspect_host
 from .sandbox_place import Candidate, judge_node
 

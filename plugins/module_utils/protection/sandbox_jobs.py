@@ -34,6 +34,7 @@ from ..offline.secrets_compare import Selection
 from ..offline.single_secrets import Job, compare_snapshots
 from ..offline.workspace import check_resources, temporary_directory, workspace
 from ..recovery.engine.settings import Settings
+from ..settings.declaration import Options
 from ..snapshot.archive import verify_file
 from ..stores import open_store
 from ..stores.base import MANIFEST_SUFFIX
@@ -41,7 +42,6 @@ from ..vault.client import VaultClient
 from ..vault.connection import Connection
 from ..vault.health import read_health
 from . import proof
-from .declaration import Options
 from .sandbox_host import BorrowingHost, SandboxHost
 
 ANSWER = "custodes-answer:"

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any
 
+from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
-from .declaration import Options
 
 AGENT, HEARTBEAT = "vault_protect_agent", "vault_protect_heartbeat"
 """The variables of the kit. Only the second one has a secret."""

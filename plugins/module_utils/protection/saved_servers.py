@@ -16,11 +16,11 @@ from ..kit.servers import SavedServers, collect_servers
 from ..node.listeners import is_loopback
 from ..node.saved_server import Gap, SavedServer, get_program_entry, select
 from ..pki.own_pki import find_own_pki
+from ..settings.declaration import Options
 from ..vault import auth
 from ..vault.connection import Connection
 from ..vault.health import read_health, read_peers
 from .access import choose_assessment_login
-from .declaration import Options
 
 
 def combine(results: Mapping[str, Mapping[str, Any]], earlier: SavedServers) -> SavedServers:

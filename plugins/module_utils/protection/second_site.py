@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..base.errors import ProtectionError
+from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
 from ..vault.active_site import Sites
 from ..vault.sites import SiteRecord, get_other, must_stay_stopped
-from .declaration import Options
 from .nodes import Host
 
 

@@ -9,15 +9,16 @@ A test compares these declarations with the defaults and the argument specs of t
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from typing import Any
 
-from ..backup.objective import Objective, derive_plan
+from ..backup.objective import Deployed, Objective, derive_plan
 from ..base.durations import WHOLE_SECONDS, format_duration, parse_duration
+from ..settings.declaration import Basis, Kept, Options, Settings, declare
+from ..settings.parsers import as_given, one_of, to_bool, to_dict, to_list, to_text, to_words
 from ..stores.spec import StoreSpec, read_stores
-from .declaration import Basis, Kept, Options, Settings, declare
 
 DEFAULT_RPO = "30m"
 DEFAULT_LOCK = "requirements.lock"
@@ -32,54 +33,26 @@ _POD_SECURITY_CONTEXT = {
 }
 
 
-def to_bool(value: object) -> bool:
-    """Return a variable as Ansible's filter ``bool`` does."""
-    return str(value).lower() in ("true", "yes", "on", "1")
-
-
-def _as_given(value: Any) -> Any:
-    return value
-
-
-def _to_text(value: object) -> str:
-    return "" if value is None else str(value)
-
-
 def _to_int(value: Any) -> int:
     return int(float(value))
 
 
-def _to_list(value: Any) -> list[str]:
-    items = value.split(",") if isinstance(value, str) else value
-    return [text for item in items if (text := str(item).strip())]
-
-
-def _to_words(value: Any) -> list[str]:
-    return " ".join(_to_list(value)).replace(",", " ").split()
-
-
-def _to_dict(value: object) -> Options:
-    if not isinstance(value, Mapping):
-        raise TypeError("it must be a dictionary")
-    return dict(value)
-
-
 def _to_texts(value: object) -> dict[str, str]:
-    return {name: str(item) for name, item in _to_dict(value).items()}
+    return {name: str(item) for name, item in to_dict(value).items()}
 
 
 def _to_labels(value: object) -> dict[str, str]:
     """Kubernetes accepts only text, and YAML reads true without quotes as a Boolean."""
-    labels = _to_dict(value)
+    labels = to_dict(value)
     if not all(isinstance(item, (str, int, float)) for item in labels.values()):
         raise TypeError("each of its values must be text")
     return {name: str(item).lower() if isinstance(item, bool) else str(item) for name, item in labels.items()}
 
 
 def _to_name(value: object) -> str:
-    if not re.fullmatch("[a-z0-9-]{0,40}", _to_text(value)):
+    if not re.fullmatch("[a-z0-9-]{0,40}", to_text(value)):
         raise ValueError("it can have only lowercase letters, digits and hyphens, and at most 40 of them")
-    return _to_text(value)
+    return to_text(value)
 
 
 def _to_time_span(value: object) -> str:
@@ -97,24 +70,21 @@ def _to_seconds(rpo: object) -> float | None:
     return Objective.read(rpo).seconds
 
 
-def _one_of(*choices: str) -> Callable[[Any], str]:
-    def parse(value: object) -> str:
-        if value not in choices:
-            raise ValueError(f"it must be {' or '.join(choices)}")
-        return str(value)
-
-    return parse
-
-
 def _stores_of(variable: str) -> Callable[[Any], list[StoreSpec]]:
     return lambda value: read_stores(value, variable)
+
+
+def _get_deployed(basis: Basis) -> Deployed:
+    return basis.deployed or Deployed()
 
 
 def _from_objective(name: str) -> Callable[[Basis], Any]:
     """Return a default that follows vault_rpo. `name` is a field of `objective.Plan`."""
 
     def derive(basis: Basis) -> Any:
-        plan = derive_plan(basis.variables.get("vault_rpo"), datetime.now(timezone.utc), deployed=[basis.deployed])
+        plan = derive_plan(
+            basis.variables.get("vault_rpo"), datetime.now(timezone.utc), deployed=[_get_deployed(basis)]
+        )
         return getattr(plan, name)
 
     return derive
@@ -142,7 +112,7 @@ def get_default_directory(basis: Basis) -> str:
 
 def keeps_default_directory(basis: Basis) -> bool:
     """Before 1.1.0, the role ignored vault_store. Such an agent may lack the credentials for that store."""
-    return any(store.get("path") == get_default_directory(basis) for store in basis.deployed.destinations)
+    return any(store.get("path") == get_default_directory(basis) for store in _get_deployed(basis).destinations)
 
 
 def _derive_destinations(basis: Basis) -> Any:
@@ -161,22 +131,22 @@ class RunSettings(Settings):
     PREFIX = "vault_protect_"
 
     stores: list[StoreSpec] = declare([], _stores_of("vault_store"), Kept.NOWHERE, variable="vault_store")
-    store_credentials: Any = declare(None, _as_given, Kept.NOWHERE, variable="vault_store_credentials")
-    kit_key: Any = declare(None, _as_given, Kept.NOWHERE, variable="vault_kit_store_credentials")
+    store_credentials: Any = declare(None, as_given, Kept.NOWHERE, variable="vault_store_credentials")
+    kit_key: Any = declare(None, as_given, Kept.NOWHERE, variable="vault_kit_store_credentials")
     escrow_stores: list[StoreSpec] = declare(
         [], _stores_of("vault_escrow_stores"), Kept.KIT_APART, variable="vault_escrow_stores"
     )
     rpo: float = declare(DEFAULT_RPO, _to_seconds, Kept.HOST | Kept.KIT_APART, variable="vault_rpo")
-    failover_command: Any = declare(None, _as_given, Kept.KIT_APART, variable="vault_failover_command")
+    failover_command: Any = declare(None, as_given, Kept.KIT_APART, variable="vault_failover_command")
     save_program: bool = declare(True, to_bool)
     test_on_nodes: bool = declare(True, to_bool)
     # These answer the questions of one run.
-    kit_directory: str = declare("vault-kit", _to_text, Kept.NOWHERE, variable="vault_kit_directory")
-    kit_password: str = declare("", _to_text, Kept.NOWHERE, variable="vault_kit_password")
-    key_shares: Any = declare(None, _as_given, Kept.NOWHERE)
+    kit_directory: str = declare("vault-kit", to_text, Kept.NOWHERE, variable="vault_kit_directory")
+    kit_password: str = declare("", to_text, Kept.NOWHERE, variable="vault_kit_password")
+    key_shares: Any = declare(None, as_given, Kept.NOWHERE)
     prove_again: bool = declare(False, to_bool, Kept.NOWHERE)
-    confirm: str = declare("", _to_text, Kept.NOWHERE)
-    apply: Any = declare(None, _as_given, Kept.NOWHERE)
+    confirm: str = declare("", to_text, Kept.NOWHERE)
+    apply: Any = declare(None, as_given, Kept.NOWHERE)
 
 
 @dataclass(frozen=True, repr=False)
@@ -185,9 +155,9 @@ class PackageSettings(Settings):
 
     PREFIX = "vault_snapshot_"
 
-    python: str = declare("/usr/bin/python3", _to_text, Kept.NOWHERE)
-    requirements: Any = declare(DEFAULT_LOCK, _as_given, Kept.NOWHERE)
-    wheels: str = declare("", _to_text, Kept.NOWHERE)
+    python: str = declare("/usr/bin/python3", to_text, Kept.NOWHERE)
+    requirements: Any = declare(DEFAULT_LOCK, as_given, Kept.NOWHERE)
+    wheels: str = declare("", to_text, Kept.NOWHERE)
 
 
 @dataclass(frozen=True, repr=False)
@@ -197,19 +167,19 @@ class AgentSettings(PackageSettings):
     rpo: float | None = declare(None, _to_seconds, Kept.NOWHERE, variable="vault_rpo")
     name: str = declare("", _to_name, Kept.CONFIG | Kept.KIT)
     # On a host, these three may have secrets.
-    vault: Options = declare(_derive_connection, _to_dict, Kept.CONFIG)
+    vault: Options = declare(_derive_connection, to_dict, Kept.CONFIG)
     destinations: list[StoreSpec] = declare(
         _derive_destinations, _stores_of("vault_snapshot_destinations"), Kept.CONFIG
     )
-    heartbeat: Options = declare({}, _to_dict, Kept.CONFIG)
+    heartbeat: Options = declare({}, to_dict, Kept.CONFIG)
     state_directory: str = declare(
-        lambda basis: STATE_DIRECTORY + _get_suffix(basis), _to_text, Kept.CONFIG | Kept.KIT_ALWAYS
+        lambda basis: STATE_DIRECTORY + _get_suffix(basis), to_text, Kept.CONFIG | Kept.KIT_ALWAYS
     )
     max_key_loss_percent: int = declare(50, _to_int, Kept.CONFIG | Kept.KIT_ALWAYS)
     read_back_every: int = declare(_from_objective("read_back_every"), _to_int, Kept.CONFIG | Kept.KIT)
     first_byte_timeout: float = declare(_from_objective("first_byte_timeout"), parse_duration, Kept.CONFIG | Kept.KIT)
-    seal_key_id: str = declare("", _to_text, Kept.CONFIG | Kept.KIT)
-    recovery_role: str = declare("", _to_text, Kept.CONFIG | Kept.KIT, may_be_empty=True)
+    seal_key_id: str = declare("", to_text, Kept.CONFIG | Kept.KIT)
+    recovery_role: str = declare("", to_text, Kept.CONFIG | Kept.KIT, may_be_empty=True)
     # A recovery must verify its new backups.
     verify: bool = declare(True, to_bool, Kept.NOWHERE)
 
@@ -237,20 +207,20 @@ class HostSettings(AgentSettings):
 
     # A new host of a recovery is a node, even if the first agent was on a backup host.
     only_on_leader: bool = declare(True, to_bool, Kept.CONFIG)
-    on_calendar: str = declare(_from_objective("on_calendar"), _to_text, Kept.HOST | Kept.KIT)
+    on_calendar: str = declare(_from_objective("on_calendar"), to_text, Kept.HOST | Kept.KIT)
     randomized_delay: str = declare(_from_objective("randomized_delay"), _to_time_span, Kept.HOST | Kept.KIT)
     timeout: str = declare(_from_objective("timeout"), _to_time_span, Kept.HOST | Kept.KIT)
-    io_class: str = declare("idle", _one_of("idle", "best-effort"), Kept.HOST | Kept.KIT)
-    metrics_directory: str = declare(_METRICS_DIRECTORY, _to_text, Kept.HOST | Kept.KIT_ALWAYS)
+    io_class: str = declare("idle", one_of("idle", "best-effort"), Kept.HOST | Kept.KIT)
+    metrics_directory: str = declare(_METRICS_DIRECTORY, to_text, Kept.HOST | Kept.KIT_ALWAYS)
     log_keep_days: float = declare(2, _to_days, Kept.HOST | Kept.KIT_ALWAYS)
-    bound_cidrs: list[str] = declare([], _to_words)
+    bound_cidrs: list[str] = declare([], to_words)
     secret_id_ttl: int = declare(0, WHOLE_SECONDS)
     # A credential stays on its host while an option refers to it. So does the login that the other four create.
     credentials: dict[str, str] = declare({}, _to_texts, Kept.NOWHERE)
-    admin: Options = declare({}, _to_dict, Kept.NOWHERE)
-    policy: str = declare("vault-snapshot", _to_text, Kept.NOWHERE)
-    approle: str = declare("vault-snapshot", _to_text, Kept.NOWHERE)
-    approle_mount: str = declare("approle", _to_text, Kept.NOWHERE)
+    admin: Options = declare({}, to_dict, Kept.NOWHERE)
+    policy: str = declare("vault-snapshot", to_text, Kept.NOWHERE)
+    approle: str = declare("vault-snapshot", to_text, Kept.NOWHERE)
+    approle_mount: str = declare("approle", to_text, Kept.NOWHERE)
 
 
 @dataclass(frozen=True, repr=False)
@@ -259,24 +229,24 @@ class PodSettings(AgentSettings):
 
     PREFIX = "vault_snapshot_kubernetes_"
 
-    namespace: str = declare("vault", _to_text)
-    schedule: str = declare(_from_objective("kubernetes_schedule"), _to_text)
+    namespace: str = declare("vault", to_text)
+    schedule: str = declare(_from_objective("kubernetes_schedule"), to_text)
     deadline: int = declare(_from_objective("kubernetes_deadline"), WHOLE_SECONDS)
-    image: str = declare("", _to_text)
-    python_image: str = declare("", _to_text)
-    pull_policy: str = declare("", _to_text)
-    pull_secrets: list[str] = declare([], _to_words)
-    service_account: str = declare("", _to_text)
-    resources: Options = declare({}, _to_dict)
+    image: str = declare("", to_text)
+    python_image: str = declare("", to_text)
+    pull_policy: str = declare("", to_text)
+    pull_secrets: list[str] = declare([], to_words)
+    service_account: str = declare("", to_text)
+    resources: Options = declare({}, to_dict)
     labels: dict[str, str] = declare({}, _to_labels)
     annotations: dict[str, str] = declare({}, _to_labels)
-    security_context: Options = declare(_POD_SECURITY_CONTEXT, _to_dict)
-    secret: str = declare("", _to_text)
-    ca_configmap: str = declare("", _to_text)
-    claim: str = declare("", _to_text)
+    security_context: Options = declare(_POD_SECURITY_CONTEXT, to_dict)
+    secret: str = declare("", to_text)
+    ca_configmap: str = declare("", to_text)
+    claim: str = declare("", to_text)
     # The server reports its product, and the path belongs to one controller.
-    product: str = declare("vault", _to_text, Kept.NOWHERE, variable="vault_product")
-    manifest: str = declare("", _to_text, Kept.NOWHERE)
+    product: str = declare("vault", to_text, Kept.NOWHERE, variable="vault_product")
+    manifest: str = declare("", to_text, Kept.NOWHERE)
 
 
 @dataclass(frozen=True, repr=False)
@@ -285,16 +255,16 @@ class RestoreTestSettings(Settings):
 
     PREFIX = "vault_restore_test_"
 
-    state: str = declare("present", _one_of("present", "absent"), Kept.HOST | Kept.KIT)
-    canaries: list[str] = declare([], _to_list, Kept.CONFIG | Kept.KIT)
+    state: str = declare("present", one_of("present", "absent"), Kept.HOST | Kept.KIT)
+    canaries: list[str] = declare([], to_list, Kept.CONFIG | Kept.KIT)
     max_key_loss_percent: int = declare(50, _to_int, Kept.CONFIG | Kept.KIT)
     timeout: str = declare("2h", _to_time_span, Kept.HOST | Kept.KIT)
-    io_class: str = declare("idle", _one_of("idle", "best-effort"), Kept.HOST | Kept.KIT)
-    memory_max: str = declare("50%", _to_text, Kept.HOST | Kept.KIT)
-    metrics_directory: str = declare(_METRICS_DIRECTORY, _to_text, Kept.HOST | Kept.KIT, may_be_empty=True)
+    io_class: str = declare("idle", one_of("idle", "best-effort"), Kept.HOST | Kept.KIT)
+    memory_max: str = declare("50%", to_text, Kept.HOST | Kept.KIT)
+    metrics_directory: str = declare(_METRICS_DIRECTORY, to_text, Kept.HOST | Kept.KIT, may_be_empty=True)
     # Each host has its own time, and its own access to the seal.
-    on_calendar: str = declare("*-*-* 04:00:00", _to_text, Kept.HOST)
-    node: Options = declare({}, _to_dict, Kept.CONFIG)
+    on_calendar: str = declare("*-*-* 04:00:00", to_text, Kept.HOST)
+    node: Options = declare({}, to_dict, Kept.CONFIG)
     # Without the variable, the test follows the first store, so that it never proves an abandoned one.
     stores: list[StoreSpec] = declare([], _stores_of("vault_restore_test_stores"), Kept.NOWHERE)
     credentials: dict[str, str] = declare({}, _to_texts, Kept.NOWHERE)

@@ -14,10 +14,10 @@ from typing import Any
 
 from ..agent.config import CREDENTIAL_SUFFIX, use_agent_proxies
 from ..kit.content import read_certificates
+from ..settings.declaration import Options
 from ..stores.credentials import CREDENTIALS
 from ..stores.options import BACKUP_OPTIONS
 from ..stores.spec import StoreSpec
-from .declaration import Options
 from .host import list_credentials
 
 LOG_KEY = "log_key"

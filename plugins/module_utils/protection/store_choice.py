@@ -16,12 +16,12 @@ from functools import reduce
 
 from ..base.errors import ProtectionError, StoreError
 from ..base.secret_values import clean_secrets
+from ..settings.declaration import Options
 from ..stores import open_store
 from ..stores.credentials import CREDENTIALS, QUESTIONS, is_refusal
 from ..stores.options import REQUIRED
 from ..stores.spec import StoreSpec, read_stores
 from . import buckets, storage
-from .declaration import Options
 from .observation import Cluster
 from .questions import Interview
 from .run import Run

@@ -5,8 +5,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, NamedTuple
+
+from ..report.model import Fix, Level, Notice, Report, Section, Verdict
 
 Results = Mapping[str, Mapping[str, Any]]
 
@@ -39,6 +42,18 @@ def summarize(controller: Mapping[str, Any], installed: Results, verified: Resul
     lines = [verdict["text"] for verdict in verdicts]
     lines += _describe_obstacles(installed)
     return Summary(lines, [verdict["text"] for verdict in verdicts if verdict["has_failed"]])
+
+
+def extend_report(assessment: Report, summary: Summary, kit: str, advice: Sequence[str]) -> Report:
+    """Return the report of the final assessment, with the results of this run. `advice` is about the kit's copies."""
+    headline = Verdict(f"The backups are set up. {assessment.headline.text}", assessment.headline.level)
+    if summary.failures:
+        headline = Verdict("The backups are set up, but a test of them has failed", Level.BAD)
+    results = [line for line in summary.lines if line and line not in summary.failures]
+    of_run = Section("This run", notices=[*map(Notice, results), Notice(f"The recovery kit is in {kit}.")])
+    return replace(
+        assessment, headline=headline, sections=[of_run, *assessment.sections], next_steps=[*map(Fix, advice)]
+    )
 
 
 def _list_log_proofs(verified: Results) -> list[Mapping[str, Any]]:

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 from ..base.errors import ProtectionError
 from ..base.secret_values import clean_secrets
 from ..kit.store_access import VARIABLE
+from ..settings.declaration import Options
 from ..stores.credentials import CREDENTIALS, QUESTIONS
 from ..stores.spec import StoreSpec, read_stores
 from ..vault.connection import Connection
@@ -20,7 +21,6 @@ from ..vault.login_history import LoginHistory
 from ..vault.own_objects import RECOVERY, RESTORE_TEST
 from . import log_archive
 from .access import SPARE
-from .declaration import Options
 from .hosts.plans import HostPlanner
 from .kit_options import PREVIOUS, describe_kit
 from .observation import LOGINS, Cluster, Protection, Reader, check_hosts, observe_cluster

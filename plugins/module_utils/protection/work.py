@@ -12,9 +12,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
 from ..vault.sites import SiteRecord
-from .declaration import Options
 from .hosts.agent import HostAgent
 from .hosts.restore_test import RestoreTest
 from .pods.plan import CronJob

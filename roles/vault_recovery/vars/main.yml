@@ -1,6 +1,6 @@
 ---
 # The options of the procedure. plugins/module_utils/recovery/engine/settings.py has their types.
-__vault_recovery_options: "{{ __vault_recovery_variables | combine(__vault_recovery_typed) }}"
+__vault_recovery_options: "{{ lookup('custodes.security_dr._recovery_options') | combine(__vault_recovery_run, __vault_recovery_typed) }}"
 __vault_recovery_typed: >-
   {{ {
     'typed_confirmation': __vault_recovery_confirmation.user_input | default(none),
@@ -9,53 +9,8 @@ __vault_recovery_typed: >-
     'typed_lease_answer': __vault_recovery_lease_prompt.user_input | default(none),
     'typed_age_identity': __vault_recovery_age_prompt.user_input | default(none),
   } }}
-__vault_recovery_variables:
-  nodes: "{{ vault_recovery_nodes }}"
-  kubernetes: "{{ vault_recovery_kubernetes | custodes.security_dr._pods(vault_kubernetes | default('')) }}"
-  tls_server_name: "{{ vault_recovery_tls_server_name }}"
-  resolve: "{{ vault_recovery_resolve }}"
-  ca_cert: "{{ vault_recovery_ca_cert }}"
-  namespace: "{{ vault_recovery_namespace }}"
-  snapshot: "{{ vault_recovery_snapshot }}"
-  store: "{{ vault_recovery_store }}"
-  other_stores: "{{ vault_recovery_other_stores }}"
-  age_identity: "{{ vault_recovery_age_identity }}"
-  snapshot_candidates: "{{ vault_recovery_snapshot_candidates }}"
-  seal: "{{ vault_recovery_seal }}"
-  accept_unauthenticated_log: "{{ vault_recovery_accept_unauthenticated_log }}"
-  drop_leases: "{{ vault_recovery_drop_leases }}"
-  allow_other_product: "{{ vault_recovery_allow_other_product }}"
-  allow_audit_removal: "{{ vault_recovery_allow_audit_removal }}"
-  transit_url: "{{ vault_recovery_transit_url }}"
-  confirm: "{{ vault_recovery_confirm }}"
-  origin_isolated: "{{ vault_recovery_origin_isolated }}"
-  takeover: "{{ vault_recovery_takeover }}"
-  seal_lost: "{{ vault_recovery_seal_lost }}"
-  binary: "{{ vault_binary | default('', true) }}"
-  pki_token: "{{ vault_recovery_pki_token }}"
-  key_shares: "{{ vault_recovery_key_shares }}"
-  auth: "{{ vault_recovery_auth }}"
-  previous_auth: "{{ vault_protect_previous_auth | default([]) }}"
-  generate_root_enabled: "{{ vault_recovery_generate_root_enabled }}"
-  target_token: "{{ vault_recovery_target_token }}"
-  target_key_shares: "{{ vault_recovery_target_key_shares }}"
-  canaries: "{{ vault_recovery_canaries }}"
-  dynamic_canaries: "{{ vault_recovery_dynamic_canaries }}"
-  rto: "{{ vault_recovery_rto }}"
-  rpo: "{{ vault_recovery_rpo }}"
-  wait_timeout: "{{ vault_recovery_wait_timeout }}"
-  redundancy_timeout: "{{ vault_recovery_redundancy_timeout }}"
-  directory: "{{ vault_recovery_directory }}"
-  metrics_file: "{{ vault_recovery_metrics_file }}"
-  force_unlock: "{{ vault_recovery_force_unlock }}"
-  accept_risks: "{{ vault_recovery_accept_risks }}"
-  create_directories: "{{ vault_recovery_create_directories }}"
-  directory_prefixes: "{{ vault_recovery_directory_prefixes }}"
-  log_command: "{{ vault_recovery_log_command }}"
-  drill: "{{ vault_recovery_drill }}"
-  failover: "{{ vault_recovery_failover }}"
+__vault_recovery_run:
   replaces_node: "{{ __vault_recovery_replaces_node | default(false) }}"
-  replace_confirm: "{{ vault_replace_confirm | default([], true) }}"
   has_takeover_keys: "{{ __vault_takeover_keys is defined }}"
   takeover_result: "{{ __vault_takeover_result | default({}) }}"
   inventories: "{{ ansible_inventory_sources | default([]) }}"

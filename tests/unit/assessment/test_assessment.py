@@ -40,8 +40,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_dea
     Deadlines,
     IssuerDeadline,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page, write_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import get_passport
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_store
+from lab.reports import as_text, as_words
 
 NOW, HOUR, DAY = 1_800_000_000, 3600, 86400
 DENIED = Unknown("Permission denied.", "read on some/path")
@@ -179,7 +181,7 @@ def test_each_row_has_its_keys_and_its_proof():
     assert {name for name, one in rows.items() if KEY in str(one["needs"])} == {*proven, "credentials_stolen"}
     assert "s3:GetObjectVersion" in str(rows["credentials_stolen"]["needs"])
     assert rows["seal_key_lost"]["needs"] == ["3 of the 5 recovery key shares"]
-    for text in (" ".join(line.strip() for line, _verdict in report.format_table(result)), report.render_page(result)):
+    for text in (as_words(report.build_report(result)), render_page(report.build_report(result))):
         assert (text.count("2027-01-15T07:00:00Z"), text.count("Not proven")) == (3, 4)
 
 
@@ -231,14 +233,14 @@ def test_a_vulnerable_version_is_a_finding_that_fails_no_run(product, version, f
     found = [(one["id"], fixed in one["message"]) for one in result["findings"]]
     assert found == ([("vulnerable_version", True)] if fixed else [])
     assert next(one for one in result["disasters"] if one["id"] == "cluster_lost")["verdict"] == "survives"
-    assert report.find_failure({**assess(), "findings": result["findings"]}, "unknown") == ""
+    assert report.build_report({**assess(), "findings": result["findings"]}).find_failure("unknown") == ""
 
 
 def test_a_brief_table_shows_only_the_most_urgent_crl():
     crls = [CrlDeadline(f"mount-{days}/", "ca", NOW + days * DAY, False, True, 3 * DAY) for days in (3, 1, 2)]
     result = assess(pki=Deadlines(crls=crls))
-    brief, full = (str(list(report.format_table(result, is_brief=is_brief))) for is_brief in (True, False))
-    for text, expected in ((brief, [1]), (full, [1, 2, 3]), (report.render_page(result), [1, 2, 3])):
+    brief, full = (as_text(report.build_report(result, is_brief=is_brief)) for is_brief in (True, False))
+    for text, expected in ((brief, [1]), (full, [1, 2, 3]), (render_page(report.build_report(result)), [1, 2, 3])):
         assert [days for days in (1, 2, 3) if f"mount-{days}/" in text] == expected
 
 
@@ -451,7 +453,9 @@ def test_a_pasted_command_names_the_same_store(options):
     ],
 )
 def test_option_for_ci(facts, failing):
-    assert [name for name in ("never", "fails", "unknown") if report.find_failure(assess(**facts), name)] == failing
+    assert [
+        name for name in ("never", "fails", "unknown") if report.build_report(assess(**facts)).find_failure(name)
+    ] == failing
 
 
 def test_an_unreadable_directory_is_fixed_with_a_locked_bucket():
@@ -463,8 +467,8 @@ def test_an_unreadable_directory_is_fixed_with_a_locked_bucket():
 
 def test_the_report_shows_outside_text_as_text(tmp_path):
     result = assess(name="<script>\x1b[2J", stores=store(snapshot=NoSnapshot("<b>\x1b[2J")))
-    lines = [line for line, _verdict in report.format_table(result)]
-    page, record = report.write_files(result, tmp_path)
+    lines = as_text(report.build_report(result)).splitlines()
+    page, record = write_files(report.build_report(result), result, tmp_path / report.NAME)
     assert "\x1b" not in "".join(lines) + page.read_text()
     assert "<script>" not in page.read_text()
     assert "<b>" not in page.read_text()

@@ -10,7 +10,6 @@ from datetime import UTC, datetime
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.agent import specify_for_role
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.jobs import (
     AgentRenderer,
@@ -24,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.se
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostProof
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 
 FACTS = {"configs": {}, "server": {"data_path": "/data"}, "credentials": {}, "addresses": ["192.0.2.7"]}
 VARIABLES = {"vault_api_addr": "https://192.0.2.7:8200", "vault_snapshot_admin": {"token": "admin-token"}}

@@ -14,7 +14,6 @@ from copy import deepcopy
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import kit_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Kept
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import get_volumes
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import (
     HostSettings,
@@ -22,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.se
     RestoreTestSettings,
     RunSettings,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Kept
 from unit.protection.estate import ADDRESSES, CA, Estate, describe_blank_host
 
 KEY = {"access_key": "writer", "secret_key": "writes"}

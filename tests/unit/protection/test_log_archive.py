@@ -13,7 +13,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.object
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_files import save_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import log_archive
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.agent import (
     complete,
     specify_for_role,
@@ -29,6 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ru
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import RestoreTestSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.storage import Attachments
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from unit.kit.test_kit import plant, read_all

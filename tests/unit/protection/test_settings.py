@@ -12,13 +12,13 @@ import yaml
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import derive_plan
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis, Kept
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import (
     HostSettings,
     PodSettings,
     RestoreTestSettings,
     RunSettings,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis, Kept
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 from tools.checkout import ROOT

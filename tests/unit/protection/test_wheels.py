@@ -15,9 +15,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_en
     describe_python,
     install_wheels,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import PackageSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
 from unit.protection.test_agent_settings import VARIABLES, specify
 

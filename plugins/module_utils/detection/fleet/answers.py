@@ -117,6 +117,8 @@ def _parse(content: Mapping[str, Any], received: float) -> Answer:
     answer = Answer(problems, omitted=int(content["omitted"]))
     answer.cannot_notify = None if content["can_notify"] is None else not content["can_notify"]
     answer.scanned_at = read_time(content["scanned_at"]) if content["scanned_at"] else 0
+    if not (problems or answer.scanned_at):
+        raise DataError("it has neither a scan nor a problem")
     answer.gaps = [(read_time(start), read_time(end)) for start, end in _read_list(content["gaps"])]
     for one in _read_list(content["findings"]):
         answer.findings[_read_finding(one)] = read_time(one["first_seen"]), read_time(one["last_seen"])

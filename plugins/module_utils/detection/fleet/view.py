@@ -113,16 +113,3 @@ def _order_finding(row: Mapping[str, Any]) -> tuple[int, int, str, str]:
 def _describe_acceptance(accepted: Accepted, times: Mapping[str, float]) -> dict[str, Any]:
     first, last = format_utc(min(times.values())), format_utc(max(times.values()))
     return {**accepted._asdict(), "from": first, "to": last, "hosts": list(times)}
-
-
-def list_hosts(assessment: Mapping[str, Any], verdict: str) -> list[str]:
-    """Return the names of the hosts with a verdict."""
-    return [host["name"] for host in assessment["hosts"] if host["verdict"] == verdict]
-
-
-def has_failed(assessment: Mapping[str, Any], fail_on: str) -> bool:
-    """`fail_on` is ``never``, or the best verdict that fails the run. A gap in the period counts as blind."""
-    if fail_on not in VERDICTS:
-        return False
-    refused = VERDICTS[: VERDICTS.index(fail_on) + 1]
-    return any(host["verdict"] in refused or host["gaps"] for host in assessment["hosts"])

@@ -16,12 +16,12 @@ from ...backup.objective import derive_plan, explain_refusal
 from ...base.errors import ConfigError
 from ...node.agent_jobs import ADDED_STORES, SECRET_ID, SPARE_SECRET_ID
 from ...node.agent_needs import check_credential_support
+from ...settings.declaration import Basis, Options
 from ...stores.credentials import CREDENTIALS
 from ...stores.spec import StoreSpec
 from ...vault.own_objects import AUTH_MOUNT, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
 from .. import storage
 from ..access import Login
-from ..declaration import Basis, Options
 from ..host import find_log_obstacle
 from ..merge import merge
 from ..nodes import Host

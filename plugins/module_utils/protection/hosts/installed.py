@@ -11,9 +11,9 @@ from functools import cached_property
 
 from ...backup.objective import Deployed, Objective
 from ...node.agent_jobs import SECRET_ID
+from ...settings.declaration import Basis, Kept, Options, Settings
 from ...stores.spec import StoreSpec, read_stores
 from ...vault.own_objects import AUTH_MOUNT, CANARY, RECOVERY, get_role_path
-from ..declaration import Basis, Kept, Options, Settings
 from ..host import UNIT_OPTIONS, Facts
 from ..merge import Installed
 from ..settings import HostSettings, RestoreTestSettings

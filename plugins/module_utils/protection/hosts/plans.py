@@ -9,13 +9,13 @@ from dataclasses import replace
 from datetime import datetime, timezone
 from typing import cast
 
+from ...settings.declaration import Basis, Options
 from ...stores.spec import StoreSpec
 from ...vault.configuration import Configuration
 from ...vault.own_objects import AUTH_MOUNT, RESTORE_TEST
 from ...vault.seal import METADATA_SERVICE
 from ...vault.sites import SiteRecord
 from .. import access
-from ..declaration import Basis, Options
 from ..nodes import Host
 from ..observation import Cluster
 from ..own_connection import find_client_certificate, without_client_certificate

@@ -10,11 +10,11 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...base.errors import ConfigError
+from ...settings.declaration import Basis, Options, Variables
 from ...stores.spec import StoreSpec, read_stores
 from ...vault.own_objects import AUTH_MOUNT, CANARY
 from .. import storage
 from ..access import Login
-from ..declaration import Basis, Options, Variables
 from ..settings import RestoreTestSettings
 from ..storage import Attachments
 

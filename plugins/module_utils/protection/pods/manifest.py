@@ -17,9 +17,9 @@ from ...backup.objective import Deployed, derive_plan
 from ...base.errors import CustodesError
 from ...base.untrusted import load_json
 from ...net.kubernetes_objects import get_field
+from ...settings.declaration import Basis, Options
 from ...stores.spec import read_stores
 from ...vault.statefulset import SNAPSHOT_CRONJOB
-from ..declaration import Basis, Options
 from ..settings import PodSettings, get_ca_directory
 
 Object = Mapping[str, Any]

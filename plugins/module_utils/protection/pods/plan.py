@@ -17,11 +17,11 @@ from ...backup.objective import Deployed, derive_plan
 from ...base.errors import ConfigError, ProtectionError
 from ...base.redaction import find_inline_secrets
 from ...node.agent_jobs import SECRET_ID
+from ...settings.declaration import Basis, Options, Variables
 from ...stores.spec import StoreSpec
 from ...vault.connection import Connection
 from ...vault.own_objects import RECOVERY, get_role_path
 from ..access import Login
-from ..declaration import Basis, Options, Variables
 from ..settings import PodSettings
 from ..storage import Attachments
 from .manifest import CREDENTIALS_DIRECTORY, LABELS, NAME, build_config

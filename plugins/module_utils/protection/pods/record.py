@@ -12,8 +12,8 @@ from ...base.untrusted import DataError, load_json, sanitize
 from ...kit.namespace import SavedNamespace
 from ...kit.servers import SavedServers
 from ...net.kubectl import Kubectl
+from ...settings.declaration import Options
 from .. import saved_servers
-from ..declaration import Options
 from ..moves import NO_RECORD
 from . import job
 

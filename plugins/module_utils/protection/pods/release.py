@@ -12,7 +12,7 @@ from ...base.errors import CustodesError
 from ...net import helm
 from ...net.kubectl import Kubectl
 from ...net.kubernetes_objects import name_object
-from ..declaration import Options
+from ...settings.declaration import Options
 
 _MAX_FIELDS = 8
 _FLUX_LABELS = ".metadata.labels.helm.toolkit.fluxcd.io/"

@@ -17,8 +17,8 @@ from typing import Any
 from ...backup import restore_note
 from ...kit.content import read_certificates
 from ...kit.namespace import SECRET, SavedNamespace
+from ...settings.declaration import Options
 from ...stores.spec import read_stores
-from ..declaration import Options
 from ..saved_agent import KIT_KEY
 from ..saved_namespace import drop_key, withhold_key
 from ..storage import name_secret

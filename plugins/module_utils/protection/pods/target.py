@@ -15,11 +15,11 @@ from ...backup.objective import Deployed
 from ...base.errors import KubectlError, ProtectionError
 from ...net.kubectl import Kubectl, ask_to_apply
 from ...net.kubernetes_objects import get_field
+from ...settings.declaration import Options
+from ...settings.parsers import to_bool
 from ...stores.spec import StoreSpec
-from ..declaration import Options
 from ..questions import Interview
 from ..run import Run
-from ..settings import to_bool
 from . import job, manifest
 from .plan import MANIFEST
 

@@ -37,7 +37,9 @@ def end_run(context: Context, status: str, problem: str | None = None, title: st
     settings = context.settings
     now = datetime.now(timezone.utc)
     command = build_command(context) if status == RECOVERED else ""
-    run_result = RunResult(status, settings.rto, settings.rpo, problem, title, settings.versions, command)
+    run_result = RunResult(
+        status, settings.rto, settings.rpo, problem, title, settings.versions, command, settings.variable_warnings
+    )
     result = write_record(context.journal, run_result, now)
     if not context.run.check_mode:
         result = write_metrics(settings.metrics_file, result, now)

@@ -68,6 +68,7 @@ class Settings:
         binary: the variable vault_binary.
         has_takeover_keys, takeover_result: what the task files of a takeover have registered.
         inventories, is_in_kit: how ansible-playbook was called, for a command that addresses the same nodes.
+        variable_warnings: those of the playbook's first task, which the result repeats.
         typed: the answer to each `Question` by its name, which is None without a terminal.
         typed_confirmation and the other ``typed_`` options: the answers to the prompts. None until the prompt.
     """
@@ -137,6 +138,7 @@ class Settings:
     takeover_result: dict[str, Any] = field(default_factory=dict)
     inventories: list[str] = field(default_factory=list)
     is_in_kit: bool = False
+    variable_warnings: list[str] = field(default_factory=list)
     typed: dict[str, Any] = field(default_factory=dict)
     typed_confirmation: str | None = None
     typed_token: str | None = None

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import platform
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
@@ -42,6 +42,7 @@ class RunResult:
     failed_task: str | None = None
     versions: Mapping[str, Any] = field(default_factory=dict)
     newer_command: str = ""
+    variable_warnings: Sequence[str] = ()
 
 
 def build_record(journal: Journal, run_result: RunResult, now: datetime) -> RecoveryRecord:
@@ -122,6 +123,8 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["snapshot"]["passed_over"] = passed_over
     if run_result.newer_command:
         record["newer_command"] = run_result.newer_command
+    if run_result.variable_warnings:
+        record["variable_warnings"] = list(run_result.variable_warnings)
     if kit_warnings := data.get("kit_warnings"):
         record["kit_warnings"] = kit_warnings
     if moved_to := data.get("moved_to"):

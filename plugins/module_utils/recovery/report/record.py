@@ -88,6 +88,7 @@ class RecoveryRecord(TypedDict, total=False):
     rejected_snapshots: list[dict[str, str]]
     newer_command: str
     kit_warnings: list[str]
+    variable_warnings: list[str]
     moved_to: list[str]
     checks: list[dict[str, str]]
     risks: list[dict[str, str]]

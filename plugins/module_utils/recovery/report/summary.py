@@ -197,7 +197,7 @@ def lacks_newer_data(record: RecoveryRecord) -> bool:
 
 
 def describe_left_behind(record: RecoveryRecord) -> list[str]:
-    """Return the lines with which a result begins: the newer data, its command, and the age of the kit."""
+    """Return the lines with which a result begins: the newer data, its command, and the warnings of the start."""
     states = passed_over.list_left_behind(record["snapshot"]) if record["status"] == RECOVERED else []
     lines = []
     if states:
@@ -208,7 +208,7 @@ def describe_left_behind(record: RecoveryRecord) -> list[str]:
         if command := record.get("newer_command"):
             lines += [_BEFORE_COMMAND, f"  {command}", _AFTER_COMMAND]
         lines += passed_over.describe([one for one in states if one["reason"] != newer["reason"]])
-    return [*lines, *record.get("kit_warnings", ())]
+    return [*lines, *record.get("kit_warnings", ()), *record.get("variable_warnings", ())]
 
 
 def list_other_rejections(record: RecoveryRecord) -> list[dict[str, str]]:

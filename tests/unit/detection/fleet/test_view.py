@@ -12,6 +12,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base import r
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, report, view
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
+from lab.reports import as_text
 
 pytestmark = pytest.mark.slow
 
@@ -22,8 +24,8 @@ def assess(**replies):
     return view.assess([(name, answers.parse(reply)) for name, reply in replies.items()], 1e9, None, "all")
 
 
-def format_table(assessment):
-    return "\n".join(line for line, _verdict in report.format_table(assessment, "accept="))
+def has_failed(assessment, fail_on):
+    return bool(report.build_report(assessment, "deploy").find_failure(fail_on))
 
 
 def forge(reply, **fields):
@@ -109,7 +111,8 @@ def test_a_flood_of_hostile_text_hides_no_other_row_and_stays_text(host):
     hostile = {**finding, "severity": "critical", "rule": text, "summary": text, "evidence": {"lines": [text]}}
     flood = [{**hostile, "subject": f"{text}{number}"} for number in range(200)]
     assessment = assess(liar=forge(honest, findings=flood, problems=[["scan old", text]]), honest=honest)
-    for shown in (format_table(assessment), report.render_page(assessment, "accept=")):
+    built = report.build_report(assessment, "deploy")
+    for shown in (as_text(built), render_page(built)):
         assert sum(one in shown for one in real_ids) == 10
         assert "{{ 6 * 7 }}" in shown
         assert "\nCLEAN" not in shown
@@ -162,10 +165,14 @@ def test_a_period_shows_each_time_without_a_complete_scan(host):
 @pytest.mark.parametrize("log", ["alerts.log", "degraded-mode.log"])
 def test_a_period_without_its_log_is_a_gap_and_fails_the_run(host, log):
     host.scan()
-    assert not view.has_failed(assess(host=host.reply(200)), "findings")
+    assert not has_failed(assess(host=host.reply(200)), "findings")
     host.real_path(f"/log/{log}").unlink()
     assert host.answer(200).gaps == [(host.now - 200, host.now)]
-    assert view.has_failed(assess(host=host.reply(200)), "blind")
+    assert has_failed(assess(host=host.reply(200)), "blind")
+
+
+def test_a_host_that_reports_no_scan_is_not_clean(host):
+    assert has_failed(assess(host=forge(host.reply(), scanned_at=0)), "blind")
 
 
 def test_times_follow_the_clock_of_the_controller(host):
@@ -176,7 +183,7 @@ def test_findings_fail_the_run_only_on_request(host):
     host.file(KEYS, "x")
     host.scan()
     assessment = assess(host=host.reply())
-    assert [view.has_failed(assessment, one) for one in ("never", "blind", "findings")] == [False, False, True]
+    assert [has_failed(assessment, one) for one in ("never", "blind", "findings")] == [False, False, True]
 
 
 @pytest.mark.parametrize("since", ["4h", "240 min", "2001-09-08T21:46:40Z", "2001-09-08 23:46:40+02:00"])

@@ -11,7 +11,6 @@ from enum import Flag, auto
 from functools import cache
 from typing import Any, ClassVar, TypeVar
 
-from ..backup.objective import Deployed
 from ..base.errors import ConfigError
 
 Options = dict[str, Any]
@@ -21,7 +20,7 @@ Group = TypeVar("Group", bound="Settings")
 
 
 class Kept(Flag):
-    """The places that remember a setting for the next run. See merge.py."""
+    """The places that remember a setting for the next run. See protection/merge.py."""
 
     NOWHERE = 0
     CONFIG = auto()
@@ -38,10 +37,10 @@ class Kept(Flag):
 
 @dataclass(frozen=True)
 class Basis:
-    """The input of a default that depends on other variables, or on the installed agent."""
+    """The input of a default that depends on other variables, or on what the job has `deployed` earlier."""
 
     variables: Variables
-    deployed: Deployed = field(default_factory=Deployed)
+    deployed: Any = None
 
 
 @dataclass(frozen=True)

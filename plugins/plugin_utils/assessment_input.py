@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
-from dataclasses import asdict
+from collections.abc import Mapping, Sequence
+from itertools import product
 from pathlib import Path
 from typing import Any
 
-from ansible.errors import AnsibleError
+from ansible.template import Templar
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import (
@@ -22,70 +22,66 @@ from ansible_collections.custodes.security_dr.plugins.filter._pod_route import p
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Unread
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigError,
-    CustodesError,
     FileError,
     KubectlError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import discovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.discovery import Backup
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import SHORT, VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import (
-    collect_free_bytes,
-    collect_hosts,
-)
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import explain_unread
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 
-SPEC: dict[str, dict[str, Any]] = {"directory": {"type": "str", "required": True}}
 _RECOVERY_STORES = ("vault_recovery_store", "vault_recovery_other_stores")
 
 
-class ActionModule(Action):
-    """See the module of the same name for documentation."""
+def describe_sites(task_vars: Mapping[str, Any], inspection: str) -> dict[str, Any] | None:
+    """Return the option ``sites``, if there are two. The variable `inspection` of a host has its staged snapshots."""
+    hostvars = task_vars["hostvars"]
+    sites = to_plain(hostvars["localhost"].get("__vault_sites"))
+    if not sites:
+        return None
+    hosts = {
+        host: read_set(hostvars[host], ["vault_api_addr", inspection])
+        for host in sites["hosts"] + sites["standby_hosts"]
+    }
+    addresses = {host: found.get("vault_api_addr", "") for host, found in hosts.items()}
+    inspections = {host: found.get(inspection, {}) for host, found in hosts.items()}
+    return {**sites, "addresses": addresses, "inspections": inspections}
 
-    TRANSFERS_FILES = False
 
-    _variables: dict[str, Any]
-    _seen: dict[str, Any]
+def list_unread(assessed: Sequence[Mapping[str, Any]], task_vars: Mapping[str, Any]) -> list[Unread]:
+    """Return those of the stores, and of their escrow folders, that a recovery with these variables would not read."""
+    unread = []
+    for playbook, store in product(("recover_vault", "recover_vault_secrets"), assessed):
+        if reason := explain_unread(playbook, identify(store), task_vars["hostvars"]["localhost"]):
+            unread += [Unread(playbook, identify(place).label, reason) for place in (store, locate_escrow(store))]
+    return unread
 
-    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
-        """Run the task."""
-        super().run(tmp, task_vars)
-        allow_ssh(task_vars, to_any_address=True)
-        args = self.validate_argument_spec(argument_spec=SPEC)[1]
-        self._variables, self._seen = task_vars or {}, {}
-        try:
-            vault = self._find_cluster()
-            backup = self._find_backup(vault, Path(controller_path(args["directory"])).absolute())
-            escrow = self._read_stores("vault_escrow_stores")
-        except (AnsibleError, CustodesError, OSError, ValueError) as error:
-            return {"changed": False, "problem": hide(str(error), self._seen, [])}
-        return {
-            "changed": False,
-            "problem": "",
-            "vault": vault,
-            "stores": [*backup.stores, *escrow],
-            "rpo": backup.rpo,
-            "hosts": [asdict(host) for host in collect_hosts(self._variables, "__assess_agent")],
-            "free_bytes": collect_free_bytes(self._variables, "__assess_agent"),
-        }
+
+class Finder:
+    """The search of one task. Its methods raise AnsibleError, CustodesError, OSError and ValueError."""
+
+    def __init__(self, reader: Reader, templar: Templar, task_vars: Mapping[str, Any]) -> None:
+        self._read = reader.get
+        self._templar = templar
+        self._variables = task_vars
 
     @property
     def _is_in_kit(self) -> bool:
         return "vault_kit_url" in self._variables
 
-    def _read(self, name: str) -> Any:
-        self._seen[name] = to_plain(self._templar.template(self._variables.get(name)))
-        return self._seen[name]
-
-    def _read_stores(self, *names: str) -> list[dict[str, Any]]:
+    def read_stores(self, *names: str) -> list[dict[str, Any]]:
+        """Return the stores in these variables."""
         return [store for name in names for store in stores(self._read(name), name, controller=True)]
 
     def _read_from_nodes(self, name: str) -> dict[str, Any]:
@@ -94,7 +90,8 @@ class ActionModule(Action):
         values = {host: read_set(self._variables["hostvars"][host], [name]) for host in hosts}
         return {host: found[name] for host, found in values.items() if found}
 
-    def _find_cluster(self) -> dict[str, Any]:
+    def find_cluster(self) -> dict[str, Any]:
+        """Return the options of the connection and of the login."""
         given = controller_connection(self._read("vault_assess_vault") or {}, environment=not self._is_in_kit)
         if not isinstance(given, dict):
             raise ConfigError("vault_assess_vault must be a dictionary with the options of the Vault modules.")
@@ -111,15 +108,16 @@ class ActionModule(Action):
         addresses = list(self._read_from_nodes("vault_api_addr").values())
         return discovery.connect_from_kit(given, kit, addresses, os.environ)
 
-    def _find_backup(self, vault: Mapping[str, Any], directory: Path) -> Backup:
+    def find_backup(self, vault: Mapping[str, Any], directory: Path | None) -> Backup:
+        """Return the stores and their objective. In check mode, there is no `directory` to write to."""
         # In a kit, tasks/kit_store.yml has already applied vault_store.
-        if not self._is_in_kit and (given := self._read_stores("vault_store")):
+        if not self._is_in_kit and (given := self.read_stores("vault_store")):
             return Backup(given)
-        if of_recovery := self._read_stores(*_RECOVERY_STORES):
+        if of_recovery := self.read_stores(*_RECOVERY_STORES):
             return Backup(of_recovery, self._read("vault_recovery_rpo"))
         inspections = self._read_from_nodes("__assess_agent")
         hosts = [Host(name, {}, result["host"]) for name, result in inspections.items() if "host" in result]
-        installed = discovery.read_agents(hosts, None if self._task.check_mode else directory)
+        installed = discovery.read_agents(hosts, directory)
         return installed if installed.stores else self._read_kit_directory(vault)
 
     def _read_kit_directory(self, vault: Mapping[str, Any]) -> Backup:

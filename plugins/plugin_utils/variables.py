@@ -1,0 +1,82 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the declarations of the public variables, and the settings of a playbook."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible.module_utils.common.yaml import yaml_load
+from ansible.template import Templar
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis, Group
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.registry import Playbook, Registry
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.synonyms import list_orders
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
+
+START = "__custodes_start"
+"""The result of a playbook's first task."""
+_ROOT = Path(__file__).parents[2]
+
+
+def load_registry() -> Registry:
+    """Return all declarations."""
+    declared = yaml_load((_ROOT / "meta" / "variables.yml").read_bytes())
+    playbooks = {name: Playbook(**entry) for name, entry in declared["playbooks"].items()}
+    roles = {file.parts[-3]: _list_options(file) for file in _ROOT.glob("roles/*/meta/argument_specs.yml")}
+    return Registry(playbooks, roles, declared["shared"], declared["written"])
+
+
+def list_role_variables(role: str) -> list[str]:
+    """Return the variables in a role's argument spec."""
+    return _list_options(_ROOT / "roles" / role / "meta" / "argument_specs.yml")
+
+
+def _list_options(file: Path) -> list[str]:
+    entry_points = yaml_load(file.read_bytes())["argument_specs"].values()
+    return list(dict.fromkeys(name for entry_point in entry_points for name in entry_point["options"]))
+
+
+def get_start_warnings(task_vars: Mapping[str, Any]) -> list[str]:
+    """Return the warnings about the variables of this run, which its result repeats."""
+    return list(to_plain(task_vars.get(START, {}).get("notices", [])))
+
+
+class Reader:
+    """The variables of a task in a playbook. A variable is rendered only when it is read.
+
+    Attributes:
+        seen: the values that were read, whose secrets a message must hide.
+    """
+
+    def __init__(self, playbook: str, templar: Templar, task_vars: Mapping[str, Any]) -> None:
+        self._synonyms = {names[0]: names for names in list_orders(playbook).values()}
+        self._templar = templar
+        self._task_vars = task_vars
+        self.seen: dict[str, Any] = {}
+
+    def get(self, name: str) -> Any:
+        """Return the variable with exactly this name, or None. Raises AnsibleError."""
+        # Before 2.19, a template keeps its type only inside a list.
+        [self.seen[name]] = to_plain(self._templar.template([self._task_vars.get(name)]))
+        return self.seen[name]
+
+    def find(self, name: str) -> Any:
+        """Return the variable, or else a synonym, or else its earlier name, or None. Raises AnsibleError."""
+        for synonym in self._synonyms.get(name, [name]):
+            if synonym in self._task_vars:
+                return self.get(synonym)
+        for earlier, current in renamed.VARIABLES.items():
+            if current == name and earlier in self._task_vars:
+                Display().deprecated(f"The variable {earlier} is deprecated. Use {name}.", date=renamed.NEVER)
+                return self.get(earlier)
+        return None
+
+    def read(self, group: type[Group]) -> Group:
+        """Return the settings. An empty variable gets its default. Raises AnsibleError and ConfigError."""
+        values = {name: self.find(name) for name in group.list_variables()}
+        return group.read(Basis({name: value for name, value in values.items() if value}))

@@ -1,0 +1,66 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Two names for one value differ."""
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.estate import Estate
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import conclude
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_input import list_unread
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts
+from unit.assessment.test_assessment import BUCKET, CLUSTER, NOW, STORE
+
+OURS, OTHER = "s3://backups/prod", "s3://other/prod"
+STORES = {"vault_store": OURS, "vault_recovery_store": OTHER}
+OBJECTIVES = {"vault_rpo": "10s", "vault_recovery_rpo": 1800}
+
+
+@pytest.mark.parametrize(
+    ("playbook", "variables", "winner"),
+    [
+        ("assess_vault", STORES, "vault_store"),
+        ("recover_vault", STORES, "vault_recovery_store"),
+        ("assess_vault", OBJECTIVES, "vault_rpo"),
+        ("recover_vault", OBJECTIVES, "vault_recovery_rpo"),
+        (
+            "recover_vault",
+            {"vault_key_shares": "ab" * 33, "vault_recovery_key_shares": "cd" * 33},
+            "vault_recovery_key",
+        ),
+    ],
+)
+def test_the_run_names_the_winner(playbook, variables, winner):
+    [warning] = iter_conflicts(playbook, variables)
+    assert f"{playbook} uses {winner}" in warning
+    assert not [part for part in ("abab", "cdcd") if part in warning]
+
+
+@pytest.mark.parametrize(
+    "variables",
+    [
+        {"vault_store": f"{OURS}/", "vault_recovery_store": {**BUCKET, "access_key": "a", "secret_key": "b"}},
+        {"vault_store": [OURS, OTHER], "vault_recovery_store": OURS, "vault_recovery_other_stores": [OTHER]},
+        {"vault_rpo": "30m", "vault_recovery_rpo": 1800},
+        {**STORES, "vault_store": ""},
+        {**STORES, "vault_store": 7},
+        {**STORES, "vault_kit_url": "https://vault:8200"},
+    ],
+)
+def test_another_spelling_or_an_unused_variable_is_no_conflict(variables):
+    assert list(iter_conflicts("recover_vault", variables)) == []
+
+
+@pytest.mark.parametrize(
+    ("variables", "surviving"),
+    [
+        ({"vault_store": OURS}, ["cluster_lost", "secret_deleted", "no_login", "credentials_stolen"]),
+        (STORES, []),
+        ({**STORES, "vault_recovery_store": f"{OURS}?endpoint_url=https://minio.example.com"}, []),
+        ({"vault_store": OURS, "vault_secrets_store": OTHER}, ["cluster_lost", "no_login", "credentials_stolen"]),
+        ({**STORES, "vault_recovery_other_stores": OURS}, ["cluster_lost", "no_login", "credentials_stolen"]),
+    ],
+)
+def test_no_verdict_promises_a_recovery_from_another_store(variables, surviving):
+    unread = list_unread([BUCKET], {"hostvars": {"localhost": variables}})
+    rows = conclude(Estate(CLUSTER, [STORE], NOW, unread=unread))["disasters"]
+    assert [row["id"] for row in rows if row["verdict"] == "survives"] == ["node_lost", *surviving]
