@@ -171,7 +171,8 @@ def test_an_unreachable_cluster_is_unknown(world):
     world.cron()
     connection = replace(world.connection, url=f"https://127.0.0.1:{free_port()}")
     result = assess(connection, {}, {}, [world.store])
-    assert result["cluster"]["problem"]
+    shown = as_words(build_report(result))
+    assert (shown.count(result["cluster"]["problem"]), shown.count(" status -address")) == (1, 1)
     assert "survives" not in {row["verdict"] for row in result["disasters"]}
 
 

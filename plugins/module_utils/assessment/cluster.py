@@ -40,7 +40,7 @@ from ..vault.login_refusals import find_token_refusal
 from ..vault.products import has_namespaces
 from ..vault.route import open_socket
 from ..vault.survey import Survey
-from .facts import Certificate, Cluster, Login, Mount, Unknown, Voters
+from .facts import UNREAD_CLUSTER, Certificate, Cluster, Login, Mount, Unknown, Voters
 from .places import PORTABLE_SEALS
 from .pods import observe_pods
 from .raft import AUTOPILOT, read_voters
@@ -95,7 +95,7 @@ def _describe(health: NodeHealth) -> Cluster:
     problem = health.problem or health.replication_problem or ""
     if not problem and not health.serving:
         problem = f"{health.url} {'has no leader' if health.http_status == 429 else f'is {health.state}'}."
-    unknown, seal = Unknown(problem or "The cluster could not be read."), health.seal or {}
+    unknown, seal = Unknown(UNREAD_CLUSTER), health.seal or {}
     return Cluster(
         url=health.url,
         problem=problem,
@@ -106,7 +106,7 @@ def _describe(health: NodeHealth) -> Cluster:
         storage=health.storage_type or "",
         seal=(seal.get("type") or "auto")
         if seal and health.initialized
-        else Unknown(problem or "The seal status is not known."),
+        else Unknown(UNREAD_CLUSTER if problem else "The seal status is not known."),
         threshold=seal.get("threshold") or 0,
         shares=seal.get("shares") or 0,
         applied_index=health.raft_applied_index or 0,

@@ -18,6 +18,8 @@ from ..snapshot.passport import Passport
 
 RUNNING, DISABLED, STOPPED, MISSING, UNSEEN = "running", "disabled", "stopped", "missing", "unseen"
 """The states of a timer, a service or a CronJob. A DISABLED unit runs until the next reboot."""
+UNREAD_CLUSTER = "The cluster could not be read."
+"""Stands for the cluster's `problem` in other fields, in which the path of its address would not be hidden."""
 
 
 @dataclass(frozen=True)

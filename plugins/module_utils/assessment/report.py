@@ -11,6 +11,7 @@ from typing import Any
 from ..report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
 from ..report.repeats import share_causes
 from .estate import FAILS, SOME, SURVIVES, UNKNOWN, format_age
+from .facts import UNREAD_CLUSTER
 from .fixes import PLACEHOLDER
 from .pki import CRL, ISSUER
 
@@ -33,8 +34,8 @@ def build_report(assessment: Mapping[str, Any], warnings: Sequence[str] = (), *,
     if problem := assessment["cluster"]["problem"]:
         # Otherwise, a wrong address would pass fail_on=fails: it makes every verdict unknown.
         outcome, headline = FAILS, Verdict("Cannot assess the cluster", Level.BAD)
-        fixes = [disaster["fix"] for disaster in assessment["disasters"] if problem in disaster["why"]]
-        attention.append(Notice(problem, _build_fix(fixes[0] if fixes else "")))
+        fixes = [disaster["fix"] for disaster in assessment["disasters"] if UNREAD_CLUSTER in disaster["why"]]
+        attention.append(Notice(UNREAD_CLUSTER, Fix(problem, fixes[0] if fixes else "")))
     findings, hidden = select_findings(assessment, is_brief=is_brief)
     attention += [Notice(one["message"], _build_fix(one["fix"])) for one in findings if one["checked"]]
     if hidden:

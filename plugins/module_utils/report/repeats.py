@@ -69,6 +69,7 @@ def share_fixes(report: Report) -> Report:
     numbers: dict[Fix, int] = {}
     for number, notice in enumerate(report.attention, 1):
         numbers.setdefault(notice.fix, number)
+        numbers.setdefault(Fix(command=notice.fix.command), number)
     uses = Counter(row.fix for row in report.rows)
     uses.update(notice.fix for section in report.sections for notice in section.notices)
     shared = [fix for fix, count in uses.items() if count > 1]

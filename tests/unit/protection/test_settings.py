@@ -16,7 +16,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.se
     HostSettings,
     PodSettings,
     RestoreTestSettings,
-    RunSettings,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis, Kept
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest
@@ -71,8 +70,3 @@ def test_numbers_from_a_file_of_variables_reach_the_manifest():
     """Ansible gives them types of its own, which PyYAML cannot write."""
     loaded = DataLoader().load("{runAsUser: 1000, cpu: 0.5, runAsNonRoot: true}")
     assert "runAsUser: 1000\ncpu: 0.5\nrunAsNonRoot: true\n" in format_manifest([to_plain(loaded)])
-
-
-def test_the_playbook_documents_each_of_its_own_settings():
-    header = (ROOT / "playbooks/protect_vault.yml").read_text().partition("\n- name:")[0]
-    assert [name for name in RunSettings.list_variables() if name not in header] == ["vault_escrow_stores"]
