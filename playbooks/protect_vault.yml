@@ -64,17 +64,16 @@
       ignore_unreachable: true
       when: inventory_hostname in __vault_protect_hosts.values() | flatten | difference(__vault_protect_sites.record.outdated | default([]))
 
-    # With no_log, Ansible drops the message of ssh, even from the registered result.
+    # An include that no host needs runs once, so that Ansible prints one skipped line.
     - name: Repeat a failed login to show its error
-      ansible.builtin.ping:
-      register: __vault_protect_login
-      ignore_unreachable: true
-      ignore_errors: true
+      ansible.builtin.include_tasks: tasks/repeat_login.yml
       when: __vault_snapshot_inspection is unreachable
+      run_once: "{{ ansible_play_hosts | map('extract', hostvars, '__vault_snapshot_inspection') | select('unreachable') | list == [] }}" # noqa: run-once[task]
 
     - name: Remove the protection
       ansible.builtin.include_tasks: tasks/remove_protection.yml
       when: __vault_protect_wanted != 'present'
+      run_once: "{{ __vault_protect_wanted == 'present' }}" # noqa: run-once[task]
 
     - name: Check everything, ask the questions, and create the canary and the logins
       custodes.security_dr.vault_protection:
@@ -111,6 +110,7 @@
           vars:
             __vault_snapshot_needs: "{{ __vault_protect_host_plan.packages }}"
           when: __vault_protect_host_plan.packages.uses_pip
+          run_once: "{{ __vault_protect_plan.hosts.values() | selectattr('packages.uses_pip') | list == [] }}" # noqa: run-once[task]
 
         - name: Create the login of each agent
           custodes.security_dr._vault_agent_step:

@@ -45,6 +45,13 @@
       ansible.builtin.debug:
         msg: protect_vault took {{ protected.seconds }} s
 
+    - name: Verify the number of Ansible's own lines, without the empty ones
+      ansible.builtin.assert:
+        that: protected.output.splitlines() | select('match', of_ansible) | list | length <= 66
+        fail_msg: "{{ protected.output }}"
+      vars:
+        of_ansible: 'PLAY |TASK |(ok|changed|skipping|included): |\S+ +: ok='
+
     - name: Verify that the output has no secret
       ansible.builtin.assert:
         that: secrets | select('in', protected.output) | list | length == 0

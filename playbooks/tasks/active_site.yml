@@ -5,4 +5,6 @@
 - name: Find the active site if there are two sites
   ansible.builtin.include_tasks: read_sites.yml
   when: groups['vault_site_b'] | default([]) | length > 0
+  # If no host needs the file, Ansible prints one skipped line, not one for each host.
+  run_once: "{{ groups['vault_site_b'] | default([]) | length == 0 }}" # noqa: run-once[task]
   tags: always

@@ -22,14 +22,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves, saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import record as pod_record
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.plan import CronJob
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import (
+    Backups,
     Results,
     Summary,
-    extend_report,
+    describe_unsaved,
+    report_run,
     summarize,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
@@ -66,6 +70,7 @@ class ActionModule(Action):
     _args: dict[str, Any]
     _variables: dict[str, Any]
     _plan: ControllerPlan
+    _cronjob: dict[str, Any] | None
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
@@ -74,45 +79,66 @@ class ActionModule(Action):
         self._args, self._variables = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1]), task_vars or {}
         planned = to_plain(self._templar.template(self._variables["__vault_protect_controller_plan"]))
         plan = self._plan = ControllerPlan(**planned)
-        summary = summarize(self._args["proof"], self._collect(Registered.INSTALL), self._collect(Registered.VERIFY))
+        self._cronjob = to_plain(self._variables["__vault_protect_prepared"]["cronjob"])
+        backups, summary = self._find_state(), self._summarize()
+        result: dict[str, Any] = {"changed": False}
         failures = list(summary.failures)
-        state, has_changed = "The snapshots are scheduled.", False
         try:
-            kit = self._write_kit()
-            has_changed = kit["changed"]
-            state = " ".join([f"The snapshots are scheduled, and the kit is in {kit['path']}.", *kit["advice"]])
-            files = self._report(summary, kit)
+            self._finish(backups, summary, result)
         except CustodesError as error:
             failures.append(hide(str(error), planned, [plan.kit_password, list_login_secrets(plan.connection)]))
-        if not failures:
-            return {"changed": has_changed, "files": files}
-        problem = f"{' '.join(failures)} {state} Fix the cause, and run the playbook again."
-        return {"changed": has_changed, "failed": True, "msg": problem}
+        if failures:
+            problem = f"{' '.join(failures)} {backups.value}. Fix the cause, and run the playbook again."
+            result.update(failed=True, msg=problem)
+        return result
 
-    def _report(self, summary: Summary, kit: Mapping[str, Any]) -> list[str]:
-        """Show the result with a new assessment, and return the files of that."""
-        settings = Reader("protect_vault", self._templar, self._variables).read(ReportSettings)
-        assessment, of_start = self._assess(settings), get_start_warnings(self._variables)
-        warnings = [*summary.failures, *of_start, *kit["notes"], *self._plan.notes]
-        brief = report.build_report(assessment, warnings, is_brief=True)
-        show(extend_report(brief, summary, kit["path"], kit["advice"]))
-        page, stem = report.build_report(assessment, of_start), Path(settings.directory, report.NAME)
-        return list(conclude(page, assessment, stem, check_mode=self._task.check_mode)["files"])
+    def _find_state(self) -> Backups:
+        if self._task.check_mode:
+            return Backups.CHECKED
+        if self._cronjob:
+            return Backups.SCHEDULED if self._cronjob["applies"] else Backups.NOT_APPLIED
+        return Backups.SCHEDULED if self._plan.agents else Backups.NO_AGENT
+
+    def _summarize(self) -> Summary:
+        summary = summarize(self._args["proof"], self._collect(Registered.INSTALL), self._collect(Registered.VERIFY))
+        servers = to_plain(self._variables.get(Registered.SERVERS.value, {}))
+        summary.warnings += get_start_warnings(self._variables)
+        if "problem" in servers:
+            summary.warnings.append(servers["problem"])
+        summary.warnings += [*describe_unsaved(servers), *servers.get("notes", ()), *self._plan.notes]
+        summary.remarks += self._plan.remarks
+        if self._find_state() is Backups.NOT_APPLIED and self._cronjob:
+            summary.next_steps.append(CronJob.from_dict(self._cronjob).describe_next_step())
+        return summary
+
+    def _finish(self, backups: Backups, summary: Summary, result: dict[str, Any]) -> None:
+        """Write the kit, and assess the cluster. The report and `result` have the steps that precede an error."""
+        assessment = None
+        try:
+            result["changed"] = self._write_kit(summary)
+            settings = Reader("protect_vault", self._templar, self._variables).read(ReportSettings)
+            assessment = self._assess(settings)
+        finally:
+            show(report_run(backups, summary, assessment))
+        page = report.build_report(assessment, get_start_warnings(self._variables))
+        stem = Path(settings.directory, report.NAME)
+        result["files"] = conclude(page, assessment, stem, check_mode=self._task.check_mode)["files"]
 
     def _collect(self, step: Registered) -> Results:
         return {host: to_plain(step.read(self._variables, host)) for host in self._args["hosts"]}
 
-    def _write_kit(self) -> dict[str, Any]:
+    def _write_kit(self, summary: Summary) -> bool:
+        """Return whether the kit has changed, and add its notes to the summary."""
         plan = self._plan
         kit = CurrentKit(self._templar, self._variables, plan.kit_directory)
-        if job := to_plain(self._variables.get("__vault_protect_prepared", {}).get("cronjob")):
-            result = self._write_with_namespace(kit, job)
+        if self._cronjob:
+            result = self._write_with_namespace(kit, self._cronjob)
         else:
             result = kit.write(plan.kit_password, plan.kit, check_mode=self._task.check_mode)
-        earlier = self._variables.get(Registered.SERVERS.value, {}).get("notes", ())
-        advice = kit.advise_on_copies(plan.kit_password, plan.kit_before)
-        notes = [note for note in dict.fromkeys([*earlier, *result["notes"]]) if note not in advice]
-        return {**result, "notes": notes, "advice": advice}
+        summary.warnings += result["notes"]
+        summary.remarks.append(f"The recovery kit is in {result['path']}.")
+        summary.next_steps += map(Fix, kit.advise_on_copies(plan.kit_password, plan.kit_before))
+        return bool(result["changed"])
 
     def _write_with_namespace(self, kit: CurrentKit, job: Mapping[str, Any]) -> dict[str, Any]:
         """Write the kit of pods, and then its record. The backups work without the saved namespace."""

@@ -217,8 +217,16 @@ class Plan:
         schedule = f"every {unit if count == 1 else f'{count} {unit}s'}"
         return schedule if self.run.objective.log else f"{schedule}, so that at most {format_span(rpo)} are lost"
 
+    def iter_remarks(self) -> Iterator[str]:
+        """Yield the facts for the final report that need no attention."""
+        if self.cluster.is_shamir:
+            yield (
+                "The proof needs key shares, so no schedule repeats it. To repeat it, run this playbook with "
+                "-e vault_protect_prove_again=true."
+            )
+
     def iter_notes(self) -> Iterator[str]:
-        """Yield what the user must know after the run."""
+        """Yield the facts that need attention after the run."""
         yield from self.notes
         yield from self.answers.target.warnings
         yield from self.cluster.notes
@@ -230,11 +238,6 @@ class Plan:
                     "machine, the snapshots are lost with the nodes. A recovery needs this directory, or a copy, at "
                     "the same path on the controller."
                 )
-        if self.cluster.is_shamir:
-            yield (
-                "The proof needs key shares, so no schedule repeats it. To repeat it, run this playbook with "
-                "-e vault_protect_prove_again=true."
-            )
         if self.missing_for_escrow:
             yield f"No current escrow snapshot protects you from the loss of the seal key: {self.missing_for_escrow}."
         if not self.is_watched:

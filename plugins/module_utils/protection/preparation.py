@@ -264,10 +264,9 @@ class Preparation:
             nodes=[host.name for host in run.nodes],
             agents=[host.name for host in run.agents],
             notes=list(plan.iter_notes()),
+            remarks=list(plan.iter_remarks()),
             former_stores=self._list_former_stores(plan, hosts, job),
         )
-        if job and not job.applies:
-            controller.notes.append(job.describe_next_step())
         return Work(
             changed=plan.changes_vault or (run.check_mode and not has_agents),
             # In check mode, no agent can be examined whose logins and files do not exist yet.

@@ -5,20 +5,43 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from enum import Enum
 from typing import Any, NamedTuple
 
+from ..assessment.estate import UNKNOWN
+from ..assessment.report import SCALE, build_report
 from ..report.model import Fix, Level, Notice, Report, Section, Verdict
 
 Results = Mapping[str, Mapping[str, Any]]
 
 
-class Summary(NamedTuple):
-    """The lines for the user, and those of them for which the run fails."""
+class Backups(Enum):
+    """The state in which a run leaves the backups."""
 
-    lines: list[str]
+    SCHEDULED = "The snapshots are scheduled"
+    NOT_APPLIED = "The CronJob is written, but this run has not applied it"
+    NO_AGENT = "This run has installed no snapshot agent"
+    CHECKED = "Check mode has changed nothing"
+
+
+@dataclass
+class Summary:
+    """The results of a run.
+
+    Attributes:
+        is_proven: whether a restore has proven a snapshot.
+        failures: the tests for which the run fails.
+        warnings: the other facts that need attention.
+        remarks: the facts that need none.
+    """
+
+    is_proven: bool
     failures: list[str]
+    warnings: list[str]
+    remarks: list[str]
+    next_steps: list[Fix] = field(default_factory=list)
 
 
 class TakeoverSummary(NamedTuple):
@@ -39,21 +62,47 @@ def summarize(controller: Mapping[str, Any], installed: Results, verified: Resul
     proofs = [result["proof"] for result in verified.values() if result.get("proof", {}).get("text")]
     escrows = [result["escrow"] for result in verified.values() if "escrow" in result]
     verdicts = [*(proofs or [controller]), *_list_log_proofs(verified), *escrows]
-    lines = [verdict["text"] for verdict in verdicts]
-    lines += _describe_obstacles(installed)
-    return Summary(lines, [verdict["text"] for verdict in verdicts if verdict["has_failed"]])
+    is_proven = any(not proof["has_failed"] for proof in proofs) if proofs else bool(controller.get("is_proven"))
+    summary = Summary(is_proven, failures=[], warnings=_describe_obstacles(installed), remarks=[])
+    for verdict in verdicts:
+        if verdict["has_failed"]:
+            summary.failures.append(verdict["text"])
+        elif verdict is controller and not is_proven:
+            summary.warnings.append(verdict["text"])
+        else:
+            summary.remarks.append(verdict["text"])
+    return summary
 
 
-def extend_report(assessment: Report, summary: Summary, kit: str, advice: Sequence[str]) -> Report:
-    """Return the report of the final assessment, with the results of this run. `advice` is about the kit's copies."""
-    headline = Verdict(f"The backups are set up. {assessment.headline.text}", assessment.headline.level)
+def report_run(backups: Backups, summary: Summary, assessment: Mapping[str, Any] | None) -> Report:
+    """Return the final report. `assessment` is None if the run has failed before it had one."""
+    warnings = list(dict.fromkeys([*summary.failures, *summary.warnings]))
+    if assessment:
+        report = build_report(assessment, warnings, is_brief=True)
+    else:
+        report = Report(
+            title="protect_vault",
+            headline=Verdict("The run has failed before the end of its assessment", Level.BAD),
+            summary="see the error below",
+            scope=[],
+            attention=list(map(Notice, warnings)),
+            sections=[],
+            next_steps=[],
+            scale=SCALE,
+            outcome=UNKNOWN,
+        )
+    headline = _build_headline(backups, summary, report.headline)
+    of_run = Section("This run", notices=list(map(Notice, summary.remarks)))
+    return replace(report, headline=headline, sections=[of_run, *report.sections], next_steps=summary.next_steps)
+
+
+def _build_headline(backups: Backups, summary: Summary, assessed: Verdict) -> Verdict:
     if summary.failures:
-        headline = Verdict("The backups are set up, but a test of them has failed", Level.BAD)
-    results = [line for line in summary.lines if line and line not in summary.failures]
-    of_run = Section("This run", notices=[*map(Notice, results), Notice(f"The recovery kit is in {kit}.")])
-    return replace(
-        assessment, headline=headline, sections=[of_run, *assessment.sections], next_steps=[*map(Fix, advice)]
-    )
+        return Verdict(f"{backups.value}. A proof or the escrow snapshot has failed", Level.BAD)
+    proof = "A restore is proven" if summary.is_proven else "This run has proven no restore"
+    is_complete = summary.is_proven and backups in (Backups.SCHEDULED, Backups.CHECKED)
+    level = Level.DOUBTFUL if assessed.level is Level.GOOD and not is_complete else assessed.level
+    return Verdict(f"{backups.value}. {proof}. {assessed.text}", level)
 
 
 def _list_log_proofs(verified: Results) -> list[Mapping[str, Any]]:
@@ -75,8 +124,13 @@ def summarize_takeover(prepared: Mapping[str, Any], installed: Results, servers:
         problems.append("The agents are installed, but none has stored a snapshot.")
     # The recovery has changed much, even if the step with this message has not.
     problem = " ".join(filter(None, problems)).replace(" Nothing was changed.", "")
-    unsaved = [f"The kit lacks the server of {host}. {reason}" for host, reason in servers.get("unsaved", {}).items()]
-    return TakeoverSummary(snapshot, problem, [*prepared.get("notes", ()), *unsaved, *_describe_obstacles(installed)])
+    notes = [*prepared.get("notes", ()), *describe_unsaved(servers), *_describe_obstacles(installed)]
+    return TakeoverSummary(snapshot, problem, notes)
+
+
+def describe_unsaved(servers: Mapping[str, Any]) -> list[str]:
+    """Return a line for each server that the result of _vault_kit_servers lacks."""
+    return [f"The kit lacks the server of {host}. {reason}" for host, reason in servers.get("unsaved", {}).items()]
 
 
 def _describe_obstacles(installed: Results) -> list[str]:

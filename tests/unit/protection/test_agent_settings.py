@@ -113,8 +113,8 @@ def test_another_node_proves_the_snapshot_if_one_has_no_sandbox_and_the_summary_
     summary = summarize(
         unproven, {"b": {"sandbox_obstacle": "no bubblewrap"}}, {"c": {"proof": proven, "escrow": escrow}}
     )
-    assert (summary.lines[:2], summary.failures) == (["Proven.", "Wrong shares."], ["Wrong shares."])
-    assert "on b: no bubblewrap" in summary.lines[2]
+    assert (summary.remarks, summary.failures) == (["Proven."], ["Wrong shares."])
+    assert "on b: no bubblewrap" in summary.warnings[0]
 
 
 @pytest.mark.parametrize(

@@ -169,5 +169,5 @@ def test_the_service_and_its_metrics_stay_only_if_a_rollback_returns_to_them(tmp
 def test_the_summary_has_the_proof(status, output, text, fails):
     verdict = prove_log(lambda *_arguments: (status, output, ""), "a", "snapshot.json")
     summary = summarize({"text": "", "has_failed": False}, {}, {"a": {"log_proof": verdict._asdict()}})
-    assert text in summary.lines[-1]
+    assert text in (summary.failures or summary.remarks)[-1]
     assert bool(summary.failures) == fails

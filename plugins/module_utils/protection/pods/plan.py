@@ -17,6 +17,7 @@ from ...backup.objective import Deployed, derive_plan
 from ...base.errors import ConfigError, ProtectionError
 from ...base.redaction import find_inline_secrets
 from ...node.agent_jobs import SECRET_ID
+from ...report.model import Fix
 from ...settings.declaration import Basis, Options, Variables
 from ...stores.spec import StoreSpec
 from ...vault.connection import Connection
@@ -54,7 +55,7 @@ class CronJob:
         """The path of the Secret, for a user who applies the files."""
         return f"{os.path.splitext(self.settings.manifest)[0]}-secret.json"
 
-    def describe_next_step(self) -> str:
+    def describe_next_step(self) -> Fix:
         """Return the instruction for a user who applies the files."""
         settings, file = self.settings, self.secret_file
         step = f"kubectl apply -f {file} -f {settings.manifest}"
@@ -62,7 +63,7 @@ class CronJob:
             # The user's Secret may have other keys, which kubectl apply would remove.
             step = f"kubectl -n {settings.namespace} patch secret {settings.secret} --patch-file {file}"
             step += f" && kubectl apply -f {settings.manifest}"
-        return f"The snapshots begin only when you run: {step}. Then delete {file}, which has secrets."
+        return Fix(f"The snapshots begin only when you run this command. Then delete {file}, which has secrets.", step)
 
 
 def specify_for_role(variables: Variables, deployed: Deployed) -> CronJob:
