@@ -60,26 +60,35 @@ def observe_log(
     offer = offers[0]
     if problem := _find_problem(offer, head):
         lag = max(now - offer.reach.time, 0)
-    if stopped := _find_deletion(store, found, offer):
+    if stopped := _find_early_stop(store, found, offer):
         lag = max(now - stopped.moment.timestamp(), 0)
-        newer = passed_over.describe(passed_over.list_offered(stopped.to_dict())[:1])
-        problem = " ".join(["Unless an operator chooses the newer state, a recovery restores the older one.", *newer])
+        problem = _describe_stop(stopped)
     log = Log(head.rpo, round(lag or 0), _get_proof_time(head, now), is_silent, problem)
     if not archive.is_authenticated:
         return replace(log, doubt=_NO_KEY)
     return replace(log, doubt=_NO_INDEX) if lag is None else log
 
 
-def _find_deletion(store: Store, found: FetchResult, offer: Offer) -> FetchResult | None:
-    """Return the recovery's state if it is from before a mass deletion.
+def _find_early_stop(store: Store, found: FetchResult, offer: Offer) -> FetchResult | None:
+    """Return the recovery's state if it is from before a mass deletion, or if the replay fails.
 
-    Only a replay finds that deletion in the log. For a snapshot that was too large to read, a flagged one shows it.
+    Only a replay finds either. For a snapshot that was too large to read, a flagged one shows the deletion.
     """
     if found.info and offer.reach.raft_index != found.info.index:
         found = roll_forward(replace(found), [store], Goal(check=True))
+        has_fallen_short = not found.replay or found.replay["index"] < offer.reach.raft_index
+        if offer.archive.is_authenticated and has_fallen_short and found.log_notes:
+            return found
     elif offer.start.role is Role.SUCCESSOR:
         return None
     return found if passed_over.list_offered(found.to_dict()) else None
+
+
+def _describe_stop(stopped: FetchResult) -> str:
+    if offered := passed_over.list_offered(stopped.to_dict()):
+        newer = passed_over.describe(offered[:1])
+        return " ".join(["Unless an operator chooses the newer state, a recovery restores the older one.", *newer])
+    return " ".join(stopped.log_notes)
 
 
 def find_opened_time(copy: Copy, opens: Opens, now: float) -> float:

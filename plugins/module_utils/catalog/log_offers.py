@@ -130,6 +130,8 @@ def _search(found: FetchResult, archive: Archive, until: float, now: float) -> I
     chains = StoredChains(archive, archive.list_authentic_chains(), (), now)
     flagged = {one: copy for one, copy in list_flagged(found).items() if not _may_be_later(one, copy, found)}
     copies = {**flagged, **_read_line(found, _list_neighbors(found, chains, until))}
+    # Only a replay finds a damaged base, so a snapshot that the log does not name yet needs several earlier ones.
+    is_named = chains.timeline.find_chain(chosen) is not None
     has_earlier = False
     for start in chains.timeline.list_starts(chosen, list(copies), until):
         if has_earlier and start.role is Role.EARLIER:
@@ -144,7 +146,7 @@ def _search(found: FetchResult, archive: Archive, until: float, now: float) -> I
             continue
         reach, key_changes = _measure(reading, start.snapshot.raft_index)
         if timeline.is_enough(start, reach, chosen, until):
-            has_earlier = start.snapshot.is_certainly_before(until)
+            has_earlier = is_named and start.snapshot.is_certainly_before(until)
             yield Offer(copies.get(start.snapshot, found.copy), start, archive, reading, reach, key_changes)
 
 

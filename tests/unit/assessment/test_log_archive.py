@@ -42,7 +42,8 @@ class Shipped:
                 self.ship(self.now - 1)
 
         opened = open_store(self.options)
-        found = preview([opened], candidates=3, now=datetime.fromtimestamp(NOW, timezone.utc), max_bytes=2**20)
+        # No replay would accept these entries, so the snapshot counts as too large for one.
+        found = preview([opened], candidates=3, now=datetime.fromtimestamp(NOW, timezone.utc), max_bytes=0)
         return observe_log(opened, found, index, lambda: self.now, sleep)
 
 

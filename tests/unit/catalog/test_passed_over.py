@@ -174,6 +174,32 @@ def test_the_assessment_counts_the_writes_after_a_mass_deletion_as_at_risk(clust
     assert log.problem
 
 
+def damage(file):
+    content = bytearray(file.read_bytes())
+    content[len(content) // 2] ^= 0xFF
+    file.write_bytes(content)
+
+
+def test_a_damaged_base_of_the_log_gives_way_to_the_one_before(cluster):
+    damage(cluster.path / cluster.back_up())
+    cluster.ship()
+    cluster.back_up(named=False)
+    cluster.ship()
+    found = cluster.fetch()
+    assert (cluster.has(found, cluster.index), list_reasons(found)) == (True, [])
+
+
+def test_the_assessment_counts_a_log_that_cannot_be_replayed_as_at_risk(cluster):
+    damage(cluster.path / cluster.first)
+    cluster.back_up(named=False)
+    taken_at = cluster.time
+    cluster.ship()
+    found = preview([cluster.store], 3, datetime.now(timezone.utc), 2**20)
+    log = observe_log(cluster.store, found, cluster.index, lambda: cluster.time)
+    assert log.seconds_at_risk == cluster.time - taken_at
+    assert cluster.first in log.problem
+
+
 def test_the_listing_shows_the_choice(cluster):
     name = cluster.back_up(flagged=FEWER)
     summary = summarize_stores([cluster.store], 5, datetime.now(timezone.utc))
