@@ -108,6 +108,9 @@ def _survive(estate):
     estate.run_backup(estate.agent, "--accept-flagged")
     if estate.has_log:
         estate.agent.run("raft-log", "--prove")
+        # After a step of the clock, a new chain begins with a delay, and needs a proof of its own.
+        estate.wait_archived(estate.agent, 60)
+        estate.agent.run("raft-log", "--prove")
         estate.mark("last")
         if not estate.wait_archived(estate.agent, 60):
             raise trials.ViolationError(f"{SURVIVES}: the metric of the log does not reach the present")
