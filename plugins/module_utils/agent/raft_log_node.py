@@ -21,7 +21,7 @@ from ..backup.own_site import OwnSite, read_own_record
 from ..backup.settings import LOG_KEEP_DAYS, Settings
 from ..base.errors import BusyError, ConfigError, FileError, SnapshotError
 from ..base.files import new_file
-from ..base.times import parse_time
+from ..base.times import parse_exact_time, parse_time
 from ..base.untrusted import sanitize
 from ..raft_log.archive import Archive, name_owner
 from ..raft_log.chain import Member
@@ -91,7 +91,9 @@ class OwnNode:
             member = Member(manifest["name"], manifest["sha256"], manifest["index"], parse_time(manifest["taken_at"]))
             labels = [label for label, names in known.own_snapshots.items() if member.name in names]
             is_from_before_start = self._state_time is None
-            stored_by = (known.last_success or 0) if is_from_before_start else time.time()
+            # A backup that is still running, or that has failed after the upload, has recorded no success.
+            recorded_at = max(known.last_success or 0, parse_exact_time(manifest.get("answered_at")))
+            stored_by = recorded_at if is_from_before_start else time.time()
             self._snapshot = OwnSnapshot(member, manifest["term"], stored_by, labels)
         self._manifest, self._state_time = manifest, changed_at
         return self._snapshot

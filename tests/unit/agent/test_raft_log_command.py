@@ -11,7 +11,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, raft_log, raft_log_node, snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import job, own_site, restore_note
+from ansible_collections.custodes.security_dr.plugins.module_utils.backup import job, own_site, restore_note, state
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import BusyError, SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.status import Mailbox
@@ -55,6 +55,13 @@ def test_the_heartbeat_reports_the_archive_and_the_snapshot_succeeds(
         mailbox.write("status", at=time.time() - age, problems=problems)
     assert host.run("snapshot", "--once", "--json")[0] == 0
     assert pings == [is_healthy]
+
+
+def test_a_service_that_starts_during_a_backup_knows_the_time_of_its_snapshot(host, tmp_path):
+    manifest = {"name": "prod.snap", "sha256": "ab" * 32, "index": 7, "term": 2, "taken_at": "2027-01-02T16:39:00Z"}
+    manifest["answered_at"] = "2027-01-02T16:39:00.500Z"
+    state.save(tmp_path, state.State(last_success=1798900000.0, last_good=manifest))
+    assert raft_log_node.OwnNode(host.config, {}).read_snapshot().stored_by == 1798907940.5
 
 
 def test_a_proof_fails_without_the_service(host, monkeypatch):
