@@ -115,16 +115,11 @@
           ansible.builtin.set_fact:
             __host_detection_result: "{{ {'failed': true, 'msg': ansible_failed_result.msg | default('')} }}"
 
-    - name: Add the batch to the summary
+    - name: Add the batch to the summary, and show the progress
       custodes.security_dr.host_detection_summary:
         directory: "{{ __host_detection_directory }}"
       run_once: true
       register: __host_detection_summary
-
-    - name: Show the rollout summary
-      ansible.builtin.debug:
-        msg: "{{ __host_detection_summary.table }}"
-      run_once: true
 
     - name: Report the error of each failed or unreachable host
       ansible.builtin.fail:
@@ -141,6 +136,3 @@
         msg: >-
           {{ inventory_hostname }} was unreachable, and was not changed: {{ __host_detection_plan.unreachable_hosts[inventory_hostname] }}
           When the host is back, run this playbook again.
-
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml

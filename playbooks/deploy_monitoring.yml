@@ -16,58 +16,70 @@
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
+  vars: &shared
+    # Ansible warns about a pattern that names no group and no host.
+    __monitoring_names: "{{ groups | list + groups.all }}"
+    # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
+    __monitoring_patterns:
+      alertmanager: >-
+        {{ monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts)
+        | default('alertmanager' if 'alertmanager' in __monitoring_names else '!all') }}
+      prometheus: >-
+        {{ monitoring_hosts | default(hostvars['localhost'].monitoring_hosts)
+        | default('prometheus' if 'prometheus' in __monitoring_names else '!all') }}
+      watchdog: >-
+        {{ monitoring_watchdog_hosts | default(hostvars['localhost'].monitoring_watchdog_hosts)
+        | default('watchdog' if 'watchdog' in __monitoring_names else '!all') }}
+      vault_canary: >-
+        {{ monitoring_canary_hosts | default(hostvars['localhost'].monitoring_canary_hosts)
+        | default('vault_canary' if 'vault_canary' in __monitoring_names else '!all') }}
+    __monitoring_servers: "{{ query('ansible.builtin.inventory_hostnames', *[__monitoring_patterns.prometheus] | flatten) }}"
+    __monitoring_hosts: "{{ __monitoring_patterns.values() | reject('eq', '!all') | flatten }}"
+    __monitoring_pods: >-
+      {{ hostvars['localhost'].monitoring_kubernetes | default(hostvars['localhost'].monitoring_rules_kubernetes_manifest, true) | default('') }}
   tasks:
     - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
         playbook: deploy_monitoring
         allow_tags: true
         any_host_in:
-          - "{{ 'localhost' if __monitoring_pods else __monitoring_hosts | join(',') }}"
+          - "{{ 'localhost' if __monitoring_pods else __monitoring_hosts | default(__monitoring_patterns, true) | join(',') }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __custodes_start
       tags: always
-      vars:
-        __monitoring_pods: >-
-          {{ hostvars['localhost'].monitoring_kubernetes | default(hostvars['localhost'].monitoring_rules_kubernetes_manifest, true) | default('') }}
-        __monitoring_hosts:
-          - "{{ monitoring_alertmanager_hosts | default('alertmanager') }}"
-          - "{{ monitoring_hosts | default('prometheus') }}"
-          - "{{ monitoring_watchdog_hosts | default('watchdog') }}"
-          - "{{ monitoring_canary_hosts | default('vault_canary') }}"
 
     # Otherwise, a run with only Alertmanagers and without receivers would succeed, and do nothing.
     - name: Allow existing routes if the run installs alerts
       ansible.builtin.set_fact:
-        __alertmanager_routes_optional: "{{ query('ansible.builtin.inventory_hostnames', __monitoring_pattern) | intersect(ansible_play_hosts) | length > 0 }}"
+        __alertmanager_routes_optional: "{{ __monitoring_servers | intersect(ansible_play_hosts) | length > 0 }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       tags: always
-      vars:
-        __monitoring_pattern: "{{ [monitoring_hosts | default('prometheus')] | flatten | join(',') }}"
 
 - name: Configure the receivers and routes of each Alertmanager
-  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts) | default('alertmanager') }}"
+  hosts: "{{ __monitoring_patterns.alertmanager }}"
   strategy: ansible.builtin.linear
   become: true
   # Update one server at a time, so that the other server keeps sending alerts.
   serial: 1
   gather_facts: false
+  vars: *shared
   roles:
     - role: custodes.security_dr.alertmanager_routes
 
 - name: Install the alerts on each Prometheus
-  hosts: "{{ monitoring_hosts | default(hostvars['localhost'].monitoring_hosts) | default('prometheus') }}"
+  hosts: "{{ __monitoring_patterns.prometheus }}"
   strategy: ansible.builtin.linear
   become: true
   # Update one server at a time, so that the other server keeps monitoring.
   serial: 1
   gather_facts: false
   vars:
+    <<: *shared
     # A later play installs the canary, so Prometheus may not have its metrics yet.
-    __monitoring_canaries: "{{ [monitoring_canary_hosts | default('vault_canary')] | flatten | join(',') }}"
-    __monitoring_rules_planned_components: "{{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', __monitoring_canaries) else [] }}"
+    __monitoring_rules_planned_components: >-
+      {{ ['vault_canary'] if query('ansible.builtin.inventory_hostnames', *[__monitoring_patterns.vault_canary] | flatten) else [] }}
   roles:
     - role: custodes.security_dr.monitoring_rules
   post_tasks:
@@ -76,19 +88,21 @@
         __monitoring_promtool: "{{ monitoring_rules_promtool }}"
 
 - name: Install the watchdog on a separate host
-  hosts: "{{ monitoring_watchdog_hosts | default(hostvars['localhost'].monitoring_watchdog_hosts) | default('watchdog') }}"
+  hosts: "{{ __monitoring_patterns.watchdog }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
+  vars: *shared
   roles:
     - role: custodes.security_dr.watchdog
 
 - name: Write the alerts for the Prometheus Operator
-  hosts: localhost
+  hosts: "{{ 'localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all' }}"
   strategy: ansible.builtin.linear
   connection: local
   gather_facts: false
   vars:
+    <<: *shared
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   tasks:
     - name: Write the Kubernetes manifest
@@ -113,24 +127,25 @@
 
 # This play fails if Vault is unavailable, which must not prevent the installation of the alerts.
 - name: Install the Vault canary
-  hosts: "{{ monitoring_canary_hosts | default(hostvars['localhost'].monitoring_canary_hosts) | default('vault_canary') }}"
+  hosts: "{{ __monitoring_patterns.vault_canary }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
+  vars: *shared
   roles:
     - role: custodes.security_dr.vault_canary
 
 - name: Assess the monitoring
-  hosts: "{{ monitoring_hosts | default(hostvars['localhost'].monitoring_hosts) | default('prometheus') }}"
+  # The task runs on the first of these hosts. In a run without a Prometheus, it only repeats the warnings about the variables.
+  hosts: "{{ __monitoring_servers + ['localhost'] + query('ansible.builtin.inventory_hostnames', *__monitoring_hosts) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
+  vars: *shared
   tasks:
     # In check mode, the assessment describes the servers before the changes.
     - name: Assess the monitoring
       ansible.builtin.import_tasks: tasks/assess_monitoring.yml
       vars:
         __assess_monitoring_optional: true
+        __assess_monitoring_has_prometheus: "{{ inventory_hostname in __monitoring_servers }}"
         monitoring_rules_promtool: "{{ __monitoring_promtool | default('promtool') }}"
-
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml

@@ -5,4 +5,5 @@
   custodes.security_dr._monitoring_assessment:
     settings:
       is_optional: "{{ __assess_monitoring_optional | default(false) }}"
+      has_prometheus: "{{ __assess_monitoring_has_prometheus | default(true) }}"
   run_once: true # noqa: run-once[task]

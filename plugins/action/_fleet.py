@@ -23,11 +23,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fle
     rollout,
     view,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.settings import AssessmentSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbooks
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_assessment
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import get_start_warnings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.start_warnings import repeat_warnings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
 
 _NO_HOSTS = "!all"
 
@@ -58,7 +60,8 @@ class ActionModule(Action):
             yield to_plain(host), self._variables["hostvars"][host].get("__host_detection_reply") or {}
 
     def _show_assessment(self) -> dict[str, Any]:
-        settings, start = read_assessment(self._templar, self._variables)
+        settings = Reader("assess_hosts", self._templar, self._variables).read(AssessmentSettings)
+        start = read_start(self._templar, self._variables)
         pattern = settings.hosts if isinstance(settings.hosts, str) else ",".join(settings.hosts)
         limit = self._variables.get("ansible_limit") or ""
         selection = f"{pattern}, limited to {limit}" if limit else pattern
@@ -69,8 +72,8 @@ class ActionModule(Action):
         inventory = to_plain(self._variables["ansible_inventory_sources"])
         deploy = format_playbooks("deploy_host_detection", inventory=inventory, limit=limit, **hosts)
         warnings = get_start_warnings(self._variables)
-        show(report.build_report(assessment, deploy, warnings))
-        page = report.build_report(assessment, deploy, warnings, report.MAX_PAGE_ROWS)
+        show(report.build_report(assessment, deploy, warnings, report.MAX_TABLE_ROWS, inventory))
+        page = report.build_report(assessment, deploy, warnings, report.MAX_PAGE_ROWS, inventory)
         stem = Path(settings.assess_directory, report.NAME)
         return conclude(page, assessment, stem, settings.fail_on, check_mode=self._task.check_mode)
 
@@ -83,6 +86,7 @@ class ActionModule(Action):
         ids = self._settings["ids"]
         lines, failure = acceptance.summarize(ids, self._iter_replies(), check_mode=self._task.check_mode)
         Display().display("\n".join(lines))
+        repeat_warnings(self._variables)
         return {"failed": True, "msg": failure} if failure else {}
 
     def _plan_rollout(self) -> dict[str, Any]:
@@ -98,5 +102,6 @@ class ActionModule(Action):
             directory = Path(self._settings["directory"])
             summary = rollout.add_batch(directory, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
             Display().display("\n".join(summary["table"]))
+            repeat_warnings(self._variables)
         plays = {"deploy": reachable or _NO_HOSTS, "report": list(unreachable) or _NO_HOSTS}
         return {"plays": plays, "unreachable_hosts": unreachable}

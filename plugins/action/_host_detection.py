@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fle
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import CANNOT_NOTIFY
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_assessment
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start
 
 _MODULE, _INSTALLER = "custodes.security_dr._host_detection", "custodes.security_dr.agent_service"
 
@@ -43,7 +43,7 @@ class ActionModule(Action):
             return {"changed": False, "answer": ""}
         if step == "describe":
             try:
-                _settings, start = read_assessment(self._templar, self._variables)
+                start = read_start(self._templar, self._variables)
             except ConfigError as error:
                 # The report's task fails once for all hosts.
                 return {"skipped": True, "msg": str(error)}

@@ -31,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_in
     select_cluster,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.start_warnings import repeat_warnings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
 
 _MODULE = "custodes.security_dr._monitoring_assessment"
@@ -46,6 +47,9 @@ class ActionModule(Action):
         super().run(tmp, task_vars)
         options, variables = to_plain(self._task.args), task_vars or {}
         given = options.get("settings", {})
+        if not given.get("has_prometheus", True):
+            repeat_warnings(variables)
+            return {"changed": False, "skipped": True}
         reader = Reader("assess_monitoring", self._templar, variables)
         try:
             if options.get("step") == "choose_host":
@@ -60,6 +64,7 @@ class ActionModule(Action):
             return self._show(assessment, settings, variables)
         except CustodesError as error:
             message = f"Cannot assess the monitoring. {error}"
+            repeat_warnings(variables)
             if given.get("is_optional") and (reader.get("monitoring_assess_fail_on") or NEVER) == NEVER:
                 Display().warning(f"{message} To repeat only this step, run assess_monitoring.")
                 return {"changed": False}

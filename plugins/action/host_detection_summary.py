@@ -9,8 +9,10 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout as summary
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.start_warnings import repeat_warnings
 
 
 class ActionModule(Action):
@@ -37,5 +39,10 @@ class ActionModule(Action):
         results = {host: variables["hostvars"][host].get(options["register"]) for host in hosts}
         batch = summary.Batch(hosts, all_hosts, results, unreachable)
         directory = Path(options["directory"]).absolute()
-        table = summary.add_batch(directory, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
-        return {"changed": False, **table}
+        result = summary.add_batch(directory, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
+        if result["progress"]:
+            Display().display(result["progress"])
+        else:
+            Display().display("\n".join(result["table"]))
+            repeat_warnings(variables)
+        return {"changed": False, "table": result["table"], "reasons": result["reasons"]}

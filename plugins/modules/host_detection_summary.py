@@ -13,6 +13,7 @@ version_added: 1.0.0
 description:
   - Reads the registered result of M(custodes.security_dr.agent_service) for each host in the batch. Adds the results
     to a summary on the controller, and returns a table that shows the progress of the rollout.
+  - Prints the table after the last batch, and after each batch once a host has failed. Otherwise, it prints the totals.
   - Used by C(playbooks/deploy_host_detection.yml) with C(run_once=true). It runs in the ansible-playbook process and
     does not connect to any host.
 author: the custodes.security_dr authors (@custodes)

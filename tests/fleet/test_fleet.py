@@ -9,6 +9,7 @@ import json
 import os
 
 import pytest
+from lab.default_output import count_other_lines, use_defaults
 from lab.hosts import Hosts, debs
 from lab.playbook import Playbook
 
@@ -47,8 +48,8 @@ class Fleet:
     def sh(self, host, script):
         return self.hosts.run(host, "sh", "-ec", script)
 
-    def run(self, name, *arguments, **variables):
-        return Playbook(variables, self.directory / "run", self.inventory, name).run(*arguments)
+    def run(self, name, *arguments, env=None, **variables):
+        return Playbook(variables, self.directory / "run", self.inventory, name, env or {}).run(*arguments)
 
     def deploy(self, *arguments, **variables):
         return self.run("custodes.security_dr.deploy_host_detection", *arguments, **variables)
@@ -116,7 +117,10 @@ def test_the_view_shows_all_five_and_accepting_the_cron_job_leaves_the_key(fleet
     fleet.sh("mined", f"systemctl stop miner; rm /tmp/xmrig; {SCAN}")
     fleet.sh("broken", f"chmod 777 /var/log/security; ! {SCAN}")
 
-    before = fleet.assess(host_detection_since="4h", host_detection_fail_on="blind", rc=2)
+    # The period of the first host applies to all.
+    period = fleet.directory / "period.ini"
+    period.write_text("dead host_detection_since=4h")
+    before = fleet.assess(f"--inventory={period}", host_detection_fail_on="blind", rc=2)
     assert list_reasons(before) == {"dead": {"unreachable"}, "broken": {"scan failing"}}
     assert [host["verdict"] for host in before["hosts"]] == ["blind", "blind", "findings", "findings"]
     rows = list_rows(before)
@@ -124,9 +128,13 @@ def test_the_view_shows_all_five_and_accepting_the_cron_job_leaves_the_key(fleet
     assert [row for row in rows if row[1] == "open"] == [(KEYS, "open", ["keyed"]), (CRON, "open", LIVING)]
 
     (cron_id,) = (row["id"] for row in before["findings"] if row["subject"] == CRON)
-    result = fleet.deploy(host_detection_accept=cron_id)
+    result = fleet.deploy(host_detection_accept=cron_id, host_detection_batchs=1)
+    assert "Warning: host_detection_batchs" in result.output
     assert result.rc != 0, "the dead host has not accepted it"
-    after = fleet.assess()
+    shown = fleet.run("custodes.security_dr.assess_hosts", "--limit=!dead", env=use_defaults(fleet.directory))
+    assert shown.rc == 0, shown.output
+    assert count_other_lines(shown.output, "(clean: ") <= 25, shown.output
+    after = fleet.read("host-assessment.json")
     assert list_rows(after) == [(KEYS, "open", ["keyed"])], result.output
     assert [host["name"] for host in after["hosts"] if host["verdict"] == "clean"] == ["mined"]
     (record,) = json.loads(fleet.sh("keyed", "cat /var/lib/custodes/detection/accepted.json"))["accepted"]

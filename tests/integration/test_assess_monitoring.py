@@ -27,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.links import find_link_problem
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.rulebook import Rulebook
 from lab.alertmanager import Alertmanager
+from lab.default_output import count_other_lines, use_defaults
 from lab.exporter import Exporter
 from lab.pki import Authority
 from lab.playbook import Playbook
@@ -301,6 +302,17 @@ def test_only_a_given_address_gets_the_password(servers, monkeypatch):
     monkeypatch.setattr(client.http_api, "request", record)
     read_stack(servers.prometheus.url, username="ada", password=SECRET)
     assert logins == {servers.prometheus.url: True, servers.alertmanager.url: False}
+
+
+@pytest.mark.extra
+def test_playbook_without_an_inventory_prints_little_besides_its_report(servers, tmp_path):
+    configure(servers)
+    variables = {"monitoring_prometheus": servers.prometheus.url, "monitoring_rules_promtool": find_promtool()}
+    name = "custodes.security_dr.assess_monitoring"
+    result = Playbook(variables, tmp_path / "run", None, name, use_defaults(tmp_path)).run()
+    assert result.rc == 0, result.output
+    assert count_other_lines(result.output, "(paged: ") <= 25, result.output
+    assert "Vault is sealed nobody it is not scraped" in result.flat_output
 
 
 def test_playbook_on_a_host_without_pyyaml(servers, tmp_path):

@@ -97,8 +97,10 @@ def fleet(tmp_path: Path, collections: Path) -> Fleet:
 
 @pytest.mark.extra
 def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:
-    result = fleet.run(["good"] * 10)
+    result = fleet.run(["good"] * 10, host_detection_batchs=1)
     assert result.rc == 0, result.output
+    _before, table = result.output.split("\nHOST ")
+    assert "host_detection_batchs" in table
     assert result.hosts == {f"app-{number:02}": "changed" for number in range(1, 11)}
     assert result.unfinished == []
     # The batches are one host, then 10 %, then 25 % each.
@@ -144,6 +146,7 @@ def test_stops_after_a_batch_with_too_many_failures(fleet: Fleet, outcome: str) 
     counts = {"failed": 0, "unreachable": 0, outcome: 2}
     summary = ", ".join(f"{count} {name}" for name, count in counts.items())
     assert f"9 hosts: 3 done (3 changed), {summary}, 4 not tried yet" in result.output
+    assert f"\napp-02  {outcome}" in result.output
     # The other hosts of the batch are done, and no host of a later batch was changed.
     assert result.unfinished == ["app-02", "app-05", "app-06", "app-07", "app-08", "app-09"]
     assert list(result.hosts) == [f"app-0{number}" for number in range(1, 6)]
@@ -168,6 +171,7 @@ def test_the_canary_is_the_first_reachable_host(fleet: Fleet) -> None:
 @pytest.mark.extra
 def test_a_rollout_without_a_reachable_host_replaces_the_earlier_summary(fleet: Fleet) -> None:
     assert fleet.run(["good"] * 3).rc == 0
-    result = fleet.run(["off"] * 2)
+    result = fleet.run(["off"] * 2, host_detection_batchs=1)
+    assert "Warning: host_detection_batchs" in result.output
     assert result.rc != 0
     assert result.hosts == {"app-01": "unreachable", "app-02": "unreachable"}

@@ -203,8 +203,10 @@ def test_one_run_pages_for_a_dead_log_backend_and_for_nothing_else(tmp_path):
         assert not list(file.parent.glob("rules/*"))
 
         file.with_name("own.yml").write_text("groups: []")
-        result = playbook.run()
+        result = playbook.run(monitoring_rules_lables={})
         assert result.rc == 0, result.output
+        assert "monitoring_rules_lables" in result.output.partition("NEEDS ATTENTION")[2]
+        assert "Could not match" not in result.output
         assert file.read_text() == text.replace("- own.yml", f'- "{entry}"\n- own.yml')
         assert file.with_name(f"{file.name}.before-custodes").read_text() == text
         assert json.loads(stack.alertmanager.config_file.read_text()) == stack.routing
@@ -234,6 +236,8 @@ def test_the_documented_import_reads_the_operators_directory(stack, tmp_path):
         alertmanager_routes_reload=False,
     )
     (playbook.cwd / "alertmanager.yml").write_text(json.dumps(stack.routing))
-    result = playbook.run()
+    result = playbook.run("--limit=mon", monitoring_rules_lables={})
     assert result.rc == 0, result.output
+    assert "Warning: monitoring_rules_lables" in result.output
+    assert "Cannot assess" not in result.output
     assert stack.hooks.http in (tmp_path / "written.yml").read_text()

@@ -248,7 +248,8 @@ def _log_run(settings: Settings, report: dict[str, Any], problems: list[str], sa
             settings.log_keep,
         )
     except DetectionError as error:
-        problems.append(str(error))
+        if str(error) not in problems:
+            problems.append(str(error))
 
 
 def _format_log_line(report: dict[str, Any], problems: list[str]) -> str:

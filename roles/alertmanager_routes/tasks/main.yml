@@ -21,7 +21,7 @@
   register: __alertmanager_routes_installed
 
 - name: Configure the Alertmanager peers
-  ansible.builtin.import_tasks: peers.yml
+  ansible.builtin.include_tasks: peers.yml
   when: alertmanager_routes_install | bool and alertmanager_routes_service | length > 0
 
 - name: Report that Alertmanager keeps its routes

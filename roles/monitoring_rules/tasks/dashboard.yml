@@ -4,13 +4,12 @@
   custodes.security_dr.safe_file_info:
     paths: ["{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"]
   register: __monitoring_rules_dashboard
-  when: monitoring_rules_dashboard_directory | length > 0
 
 - name: Create the dashboard directory
   custodes.security_dr.safe_directory:
     path: "{{ monitoring_rules_dashboard_directory }}"
     mode: "0755"
-  when: __monitoring_rules_present and monitoring_rules_dashboard_directory | length > 0
+  when: __monitoring_rules_present
 
 - name: Install the Grafana dashboard
   custodes.security_dr.safe_file:
@@ -27,10 +26,10 @@
       else __monitoring_rules_runbook_url.rstrip('/') ~ '/{name}.md')
       | replace('{name}', '${__value.text}') }}
   diff: "{{ ansible_diff_mode and not __monitoring_rules_dashboard.exposed | default(true) }}"
-  when: __monitoring_rules_present and monitoring_rules_dashboard_directory | length > 0
+  when: __monitoring_rules_present
 
 - name: Remove the Grafana dashboard
   custodes.security_dr.safe_file:
     path: "{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"
     state: absent
-  when: not __monitoring_rules_present and monitoring_rules_dashboard_directory | length > 0
+  when: not __monitoring_rules_present

@@ -20,7 +20,8 @@
       ansible.builtin.import_tasks: rollback.yml
 
 - name: Install or remove the dashboard
-  ansible.builtin.import_tasks: dashboard.yml
+  ansible.builtin.include_tasks: dashboard.yml
+  when: monitoring_rules_dashboard_directory | length > 0
 
 - name: Show the selected rules
   ansible.builtin.debug:

@@ -79,7 +79,8 @@ def keep_reply(result: Mapping[str, Any], now: float) -> dict[str, Any]:
     answer = result.get("answer")
     if result.get("failed") or not isinstance(answer, str):
         parts = [str(result.get(name) or "") for name in ("msg", "module_stderr", "module_stdout")]
-        return {"msg": one_line(" ".join(parts).strip())}
+        words = " ".join(parts).split()
+        return {"msg": one_line(" ".join(words))}
     if len(answer) > MAX_ANSWER_BYTES:
         return {"msg": f"The answer is larger than {MAX_ANSWER_BYTES} bytes."}
     return {"answer": answer, "received": now}

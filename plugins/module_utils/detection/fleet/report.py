@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -28,7 +29,13 @@ _SEVERITIES = {"critical": Level.BAD, "high": Level.BAD, "medium": Level.DOUBTFU
 Record = Mapping[str, Any]
 
 
-def build_report(assessment: Record, deploy: str, warnings: Sequence[str] = (), limit: int = MAX_TABLE_ROWS) -> Report:
+def build_report(
+    assessment: Record,
+    deploy: str,
+    warnings: Sequence[str] = (),
+    limit: int = MAX_TABLE_ROWS,
+    inventory: Sequence[str] = (),
+) -> Report:
     """Return the report. `deploy` is the command that runs deploy_host_detection on the assessed hosts."""
     hosts = assessment["hosts"]
     verdicts = [host["verdict"] for host in hosts]
@@ -38,7 +45,7 @@ def build_report(assessment: Record, deploy: str, warnings: Sequence[str] = (), 
     if gaps:
         summary += f"; not scanned for a part of the period: {len(gaps)}"
     sections = {
-        "Blind hosts": _list_blind(hosts, deploy),
+        "Blind hosts": _list_blind(hosts, deploy, inventory),
         "Findings": [_build_finding(finding, deploy) for finding in assessment["findings"]],
         "Times without a complete scan": gaps,
         "Accepted in the period": list(map(_build_acceptance, assessment["accepted"])),
@@ -100,17 +107,19 @@ def _list_notices(hosts: Sequence[Record], deploy: str) -> list[Notice]:
     return notices
 
 
-def _list_blind(hosts: Sequence[Record], deploy: str) -> list[Row]:
+def _list_blind(hosts: Sequence[Record], deploy: str, inventory: Sequence[str]) -> list[Row]:
     blind: dict[tuple[str, str, str], list[str]] = defaultdict(list)
     for host in hosts:
         if reasons := host["reasons"]:
             kinds = ", ".join(dict.fromkeys(reason["kind"] for reason in reasons))
             details = " ".join(reason["message"] for reason in reasons)
             blind[kinds, details, reasons[0]["fix"]].append(host["name"])
-    rows = [
-        Row(name_hosts(names), SCALE.get(BLIND), Evidence(details), _build_fix(fix, deploy), kinds, members=names)
-        for (kinds, details, fix), names in blind.items()
-    ]
+    options = [word for source in inventory for word in ("-i", source)]
+    rows = []
+    for (kinds, details, advice), names in blind.items():
+        ansible = shlex.join(["ansible", *options, names[0]])
+        fix = _build_fix(advice.replace("ansible HOST", ansible), deploy)
+        rows.append(Row(name_hosts(names), SCALE.get(BLIND), Evidence(details), fix, kinds, members=names))
     # One changed scanner matters more than a site that is switched off.
     frequency = Counter(row.aside for row in rows)
     return sorted(rows, key=lambda row: frequency[row.aside])

@@ -82,6 +82,7 @@ def summarize_host(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
 def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = True) -> dict[str, Any]:
     """Add a batch to the saved summary. Return the `format_table` lines and the batch's failure `reasons` by host.
 
+    `progress` is the line of totals if a later batch will show the whole table, and otherwise empty.
     If the directory cannot be written, the table includes a warning and the rollout continues.
     """
     batch_outcomes = {host: summarize_host(batch.results.get(host)) for host in batch.hosts}
@@ -94,7 +95,12 @@ def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = Tru
         hosts[host] = summarize_host({"unreachable": True, "msg": message})
     all_hosts = dict.fromkeys([*batch.all_hosts, *batch.unreachable])
     unfinished = [host for host in all_hosts if hosts.get(host, {}).get("state", "failed") in _FAILURE_STATES]
-    lines = format_table(hosts, [host for host in batch.all_hosts if host not in hosts])
+    waiting = [host for host in batch.all_hosts if host not in hosts]
+    lines = format_table(hosts, waiting)
+    # Ansible also counts the failures of earlier batches when it decides to stop.
+    may_stop = any(host in hosts and host not in batch.unreachable for host in unfinished)
+    is_last = set(batch.all_hosts[-1:]) <= set(batch.hosts)
+    progress = "" if may_stop or is_last else lines[-1]
     if silent := [host for host, entry in hosts.items() if entry.get("cannot_notify")]:
         lines += ["", f"{name_hosts(silent)}: {CANNOT_NOTIFY}"]
     if write:
@@ -104,8 +110,9 @@ def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = Tru
             lines += [f"To continue, add: --limit @{directory / UNFINISHED}"] if unfinished else []
         except FileError as error:
             lines += ["", f"The summary was not saved. {error}"]
+            progress = ""
     failed = {host: entry["reason"] for host, entry in batch_outcomes.items() if entry["state"] in _FAILURE_STATES}
-    return {"table": lines, "reasons": failed}
+    return {"table": lines, "reasons": failed, "progress": progress}
 
 
 def format_table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str]) -> list[str]:

@@ -16,11 +16,10 @@ from .report import SCALE
 
 @dataclass(frozen=True, repr=False)
 class AssessmentSettings(Settings):
-    """`hosts` is a pattern, or a list of them. See `view.parse_start` for `since`."""
+    """`hosts` is a pattern, or a list of them."""
 
     PREFIX = "host_detection_"
 
     hosts: Any = declare("all", as_given)
-    since: str = declare("", to_text)
     fail_on: str = declare(NEVER, one_of(*SCALE.fail_on_choices))
     assess_directory: str = declare(".", to_text)

@@ -14,7 +14,7 @@ from ..budget import OBJECTIVE
 from ..matchers import Matcher, require
 from .discovery import EXPIRIES
 from .nodes import Estate, Node, Reading, View
-from .outcomes import NOBODY, UNKNOWN, Outcome
+from .outcomes import NOBODY, NOT_SCRAPED, UNKNOWN, Outcome
 from .series import Effect, Line
 from .stack import Server
 
@@ -176,7 +176,7 @@ class Failures:
             if server in scraped:
                 yield Failure(server.url, _stop(scraped[server]), dead=server)
             elif None not in scraped:
-                unseen = Outcome(NOBODY, "it is not scraped", "Scrape its /metrics, and run deploy_monitoring.")
+                unseen = Outcome(NOBODY, NOT_SCRAPED, "Scrape its /metrics, and run deploy_monitoring.")
                 yield Failure(server.url, dead=server, unseen=unseen)
 
     def lose_vault_node(self, lose: Callable[[Node], Failure]) -> Iterator[Failure]:
@@ -220,7 +220,7 @@ class Failures:
                     effects += _change(view, readiness, namespace=namespace, pod=pod, condition=condition)
                 replicas = {"kube_statefulset_status_replicas_(ready|available)": _decrement}
                 effects += _change(view, replicas, namespace=namespace, statefulset=pod.rpartition("-")[0])
-            unseen = Outcome(NOBODY, "it is not scraped", "Run deploy_monitoring, and follow its steps for Vault.")
+            unseen = Outcome(NOBODY, NOT_SCRAPED, "Run deploy_monitoring, and follow its steps for Vault.")
             failure = Failure(
                 f"{namespace}/{pod}", effects, delays={"the readiness probe": _PROBE_SECONDS}, unseen=unseen
             )

@@ -18,7 +18,7 @@ from ..rules import reject_unknown
 from .delivery import Delivery, is_heartbeat
 from .failures import ROWS, Failure, Failures, Row
 from .nodes import Estate
-from .outcomes import NOBODY, UNKNOWN, Outcome
+from .outcomes import NOBODY, NOT_SCRAPED, UNKNOWN, Outcome
 from .stack import Stack, read_clock
 from .verdicts import Judge, iter_unread
 
@@ -69,7 +69,7 @@ def _explain_absence(row: Row, stack: Stack) -> Outcome:
             if re.search(row.hint, names, re.IGNORECASE):
                 state = f"cannot be scraped: {target.error:.200}" if target.error else "lacks the known metrics"
                 return Outcome(UNKNOWN, f"the job {target.job} may watch it, but {state}", fix)
-    outcome = Outcome(NOBODY, "it is not scraped", fix)
+    outcome = Outcome(NOBODY, NOT_SCRAPED, fix)
     return next(iter_unread(stack, outcome), outcome)
 
 

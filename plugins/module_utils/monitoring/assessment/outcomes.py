@@ -11,6 +11,7 @@ from typing import NamedTuple, Optional
 
 PAGED, LATE, UNKNOWN, NOBODY = VERDICTS = ("paged", "late", "unknown", "nobody")
 """From the best to the worst."""
+NOT_SCRAPED, NO_RULE = "it is not scraped", "no rule fires"
 
 
 class Outcome(NamedTuple):

@@ -11,7 +11,7 @@ from typing import Any
 from ...report.commands import format_playbooks
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
 from ...report.repeats import share_causes
-from .outcomes import LATE, NOBODY, PAGED, UNKNOWN
+from .outcomes import LATE, NO_RULE, NOBODY, NOT_SCRAPED, PAGED, UNKNOWN
 
 NAME = "monitoring-assessment"
 SCALE = Scale({PAGED: Level.GOOD, LATE: Level.DOUBTFUL, UNKNOWN: Level.DOUBTFUL, NOBODY: Level.BAD})
@@ -76,10 +76,15 @@ def _iter_rows(row: Record) -> Iterator[Row]:
             gaps.setdefault((case["verdict"], case["reason"]), []).append(case)
     total = len(row["cases"])
     for cases in gaps.values() or [row["cases"]]:
-        worst, covers = cases[0], ""
-        if not gaps or len(cases) < total:
-            covers = f"{len(cases)} of {total} simulated cases: {_name_some([case['subject'] for case in cases])}"
-        yield Row(row["title"], SCALE.get(worst["verdict"]), Evidence(worst["reason"], covers), Fix(worst["fix"]))
+        worst = cases[0]
+        reason = worst["reason"]
+        subjects = f"{len(cases)} of {total} simulated cases: {_name_some([case['subject'] for case in cases])}"
+        evidence, aside = Evidence(reason, "" if gaps else subjects), ""
+        if reason in (NOT_SCRAPED, NO_RULE):
+            # These words are about another system in each row, so they are not a shared cause.
+            evidence, aside = Evidence(""), reason
+        details = [f"Affects {subjects}."] if len(cases) < total else []
+        yield Row(row["title"], SCALE.get(worst["verdict"]), evidence, Fix(worst["fix"]), aside, details)
 
 
 def _describe_scope(assessment: Record) -> str:

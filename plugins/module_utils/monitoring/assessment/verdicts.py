@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from ...base.errors import AlertingError
 from .delivery import HEARTBEAT_FIX, Delivery
 from .failures import Failure
-from .outcomes import LATE, NOBODY, PAGED, UNKNOWN, Outcome, choose_best
+from .outcomes import LATE, NO_RULE, NOBODY, PAGED, UNKNOWN, Outcome, choose_best
 from .promtool import Promtool
 from .relabeling import get_external_labels
 from .series import Copier, Effect
@@ -104,4 +104,4 @@ def _explain_silence(failure: Failure, *, is_watched: bool) -> Outcome:
     interval = max((effect.target.interval for effect in failure.effects), default=0)
     if interval > 30:
         fix += f" Scrape every 10 s: at {interval:g} s, a rate over one minute has no result."
-    return failure.unseen or Outcome(NOBODY, "no rule fires", fix)
+    return failure.unseen or Outcome(NOBODY, NO_RULE, fix)

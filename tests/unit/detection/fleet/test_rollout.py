@@ -98,6 +98,14 @@ def test_unwritable_directory_does_not_stop_the_rollout(tmp_path: Path) -> None:
     result = summary.add_batch(tmp_path / "file" / "below", make_batch("app-1"), NOW)
     assert result["reasons"] == {}
     assert result["table"][-1].startswith("The summary was not saved. Cannot create ")
+    assert not result["progress"]
+
+
+def test_the_totals_replace_the_table_until_a_host_has_failed(tmp_path: Path) -> None:
+    results = {"a": {}, "b": {"failed": True}, "c": {}, "d": {}}
+    batches = [summary.Batch([host], list(results), results, {"off": "No route"}) for host in "abc"]
+    progress = [summary.add_batch(tmp_path, batch, NOW)["progress"] for batch in batches]
+    assert list(map(bool, progress)) == [True, False, False]
 
 
 def test_damaged_file_does_not_stop_the_rollout(tmp_path: Path) -> None:

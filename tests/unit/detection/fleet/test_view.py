@@ -77,6 +77,21 @@ def test_a_missing_or_invalid_answer_is_blind(host):
     assert {assess(host=reply)["hosts"][0]["verdict"] for reply in replies} == {"blind"}
 
 
+def test_a_host_without_an_answer_gets_a_readable_error_and_a_command_to_paste():
+    reply = answers.keep_reply({"failed": True, "msg": "MODULE FAILURE\nSee stderr"}, 0)
+    (row,) = report.build_report(assess(web=reply), "deploy", inventory=["my hosts"]).rows
+    assert row.evidence.seen == "MODULE FAILURE See stderr"
+    assert row.fix.command == "ansible -i 'my hosts' web -b -m ping"
+
+
+def test_a_problem_of_both_logs_is_reported_once(host):
+    host.real_path("/log").chmod(0o777)
+    host.file("/etc/cron.d/a", "job")
+    host.scan()
+    (reason,) = assess(web=host.reply())["hosts"][0]["reasons"]
+    assert reason["message"].count("0777") == 1
+
+
 def test_a_host_cannot_return_facts():
     assert set(answers.keep_reply({"answer": "{}", "ansible_facts": {}, "add_host": {}}, 0)) == {"answer", "received"}
 
