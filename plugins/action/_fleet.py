@@ -28,8 +28,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.report.comman
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.start_warnings import repeat_warnings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
+    Reader,
+    get_start_warnings,
+    repeat_warnings,
+)
 
 _NO_HOSTS = "!all"
 

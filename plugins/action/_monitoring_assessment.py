@@ -31,8 +31,11 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_in
     select_cluster,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.start_warnings import repeat_warnings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
+    Reader,
+    get_start_warnings,
+    repeat_warnings,
+)
 
 _MODULE = "custodes.security_dr._monitoring_assessment"
 

@@ -12,7 +12,7 @@ from typing import Any
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout as summary
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.start_warnings import repeat_warnings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import repeat_warnings
 
 
 class ActionModule(Action):

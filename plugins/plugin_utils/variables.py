@@ -46,6 +46,12 @@ def get_start_warnings(task_vars: Mapping[str, Any]) -> list[str]:
     return list(to_plain(task_vars.get(START, {}).get("notices", [])))
 
 
+def repeat_warnings(task_vars: Mapping[str, Any]) -> None:
+    """Print plain lines, because Ansible omits a warning that it has shown before."""
+    for warning in get_start_warnings(task_vars):
+        Display().display(f"Warning: {warning}", color="yellow")
+
+
 class Reader:
     """The variables of a task in a playbook. A variable is rendered only when it is read.
 

@@ -131,6 +131,7 @@ def total(
     playbook = origin.playbook(
         directory, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store
     )
+    playbook.variables = {**playbook.variables, "vault_recover_snapshot": "previous"}
     check_run = playbook.run("--check", "-vvv")
     checked_health, checked_left = [node.health() for node in origin.cluster.nodes], playbook.directory.exists()
 
@@ -222,6 +223,12 @@ def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> Non
     assert rejected["path"] == f"s3://{BUCKET}/prod/{damaged_snapshot_name(total.origin)}"
     assert "state.bin" in rejected["problem"] or "gzip" in rejected["problem"], rejected
     assert f"LEFT BEHIND: {damaged_snapshot_name(total.origin)}" in total.finished.output
+
+
+def test_the_result_repeats_the_warning_about_a_misspelled_variable(total):
+    [warning] = total.finished.record["variable_warnings"]
+    assert "vault_recover_snapshot" in warning
+    assert warning in total.finished.output.splitlines()
 
 
 def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:

@@ -29,6 +29,7 @@ def finish(context: Context) -> None:
     if parse_version(version) != parse_version(progress.version):
         todo.append(f"Install one version on all nodes: {progress.host} has {version}, the leader {progress.version}.")
     lines = [
+        *context.settings.variable_warnings,
         f"{progress.host} has joined the cluster at {context.nodes[-1]}.",
         f"Removed peers: {', '.join(progress.lost) or 'none in this run'}.",
         _describe_tolerance(context),
