@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import LONG, SHORT, parse_pods
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts, iter_unused
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
     START,
@@ -65,8 +65,9 @@ class ActionModule(Action):
             knows_nodes=bool(variables["groups"]["all"]) or names_nodes,
             inventory_problems=problems,
         )
-        mistakes += describe_near_misses(_collect_names(variables), playbook, registry)
-        conflicts = iter_conflicts(playbook, variables["hostvars"]["localhost"])
+        of_hosts, of_controller = _collect_names(variables), variables["hostvars"]["localhost"]
+        mistakes += describe_near_misses({*map(str, variables), *of_hosts}, playbook, registry)
+        conflicts = [*iter_conflicts(playbook, of_controller), *iter_unused(playbook, of_controller, of_hosts)]
         notices = list(map(escape_line, [*mistakes, *conflicts]))
         for notice in notices:
             Display().warning(notice)
@@ -76,7 +77,7 @@ class ActionModule(Action):
         has_asked = bool(variables.get(START, {}).get("has_asked"))
         would_change = not (registry.playbooks[playbook].only_reads or self._task.check_mode)
         if mistakes and would_change and not has_asked:
-            if not _may_continue():
+            if not _may_continue(mistakes):
                 return {
                     "failed": True,
                     "msg": f"{' '.join(notices)} Nothing was changed. Correct that, and run the playbook again.",
@@ -92,16 +93,18 @@ class ActionModule(Action):
 
 def _collect_names(variables: Mapping[str, Any]) -> set[str]:
     """Iterating over the variables of a host renders none of them."""
-    names = set(variables)
+    names: set[str] = set()
     for host in variables["ansible_play_hosts_all"]:
         names.update(variables["hostvars"][host])
     return set(map(str, names))
 
 
-def _may_continue() -> bool:
+def _may_continue(mistakes: list[str]) -> bool:
     """Without a terminal, the run goes on."""
+    # Since 2.19, Ansible shows a warning only when its task has ended.
+    question = "\n".join([*map(escape_line, mistakes), "The run would ignore that input. To continue anyway, type yes"])
     try:
-        answer = ask("The run would ignore the input in the warning above. To continue anyway, type yes", False)
+        answer = ask(question, False)
     except CustodesError:
         return False
     return answer is None or answer.strip().lower() in ("yes", "y")

@@ -1,11 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find synonyms that have different values, so that two playbooks would work with different ones."""
+"""Find the variables of ours that a run does not use, such as one that loses against its synonym."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
 
 Variables = Mapping[str, Any]
 _OTHER_STORES = "vault_recovery_other_stores"
+_SNAPSHOT = "vault_recovery_snapshot"
 
 
 def iter_conflicts(playbook: str, variables: Variables) -> Iterator[str]:
@@ -36,6 +37,19 @@ def iter_conflicts(playbook: str, variables: Variables) -> Iterator[str]:
         for loser in losers:
             if found[loser] - added != found[winner] - added:
                 yield _describe(playbook, value, {winner: found[winner], loser: found[loser]})
+
+
+def iter_unused(playbook: str, controller: Variables, of_hosts: Collection[str]) -> Iterator[str]:
+    """Yield a warning for each choice of the data that has no effect. `of_hosts` has the names of all hosts."""
+    if playbook in ("recover_vault", "assess_vault"):
+        for name in ("vault_recovery_store", _OTHER_STORES, _SNAPSHOT, "vault_recovery_rpo"):
+            if name in of_hosts and name not in controller:
+                yield f"{name} is set only for some hosts, so {playbook} ignores it. Set it for the group all."
+    has_own_choice = any(f"vault_secrets_{name}" in controller for name in ("snapshot", "since", "to"))
+    if playbook == "recover_vault_secrets" and _SNAPSHOT in controller and not has_own_choice:
+        with suppress(AnsibleError):
+            if read_variable(controller, _SNAPSHOT) not in (None, "", "latest"):
+                yield f"With a live cluster, {playbook} ignores {_SNAPSHOT}. Set vault_secrets_snapshot instead."
 
 
 def explain_unread(playbook: str, store: Identity, variables: Variables) -> str:

@@ -78,7 +78,11 @@ class Reader:
                 return self.get(synonym)
         for earlier, current in renamed.VARIABLES.items():
             if current == name and earlier in self._task_vars:
-                Display().deprecated(f"The variable {earlier} is deprecated. Use {name}.", date=renamed.NEVER)
+                Display().deprecated(
+                    f"The variable {earlier} is deprecated. Use {name}.",
+                    date="9999-12-31",
+                    collection_name="custodes.security_dr",
+                )
                 return self.get(earlier)
         return None
 

@@ -36,6 +36,7 @@ def run_unattended(command, cwd, env):
 def test_a_terminal_asks_before_any_change(shell, tmp_path, answer, is_taken):
     run = type_command(SNAPSHOT, tmp_path, shell, {"continue anyway": answer})
     assert (run.rc == 0, (tmp_path / "taken.snap").exists()) == (is_taken, is_taken), run.output
+    assert TYPO in run.output.partition("continue anyway")[0]
 
 
 def test_an_unattended_run_goes_on_and_ends_with_the_warning_without_rendering_a_value(shell, tmp_path):

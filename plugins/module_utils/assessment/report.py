@@ -56,6 +56,7 @@ def build_report(assessment: Mapping[str, Any], warnings: Sequence[str] = (), *,
         next_steps=[],
         scale=SCALE,
         outcome=outcome,
+        obstacle=problem,
     )
     return share_causes(report)
 

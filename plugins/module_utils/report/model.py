@@ -129,6 +129,7 @@ class Report:
         summary: the counts behind the headline.
         scope: sentences that say what was examined, and when.
         outcome: the word of the `scale` that ``fail_on`` judges.
+        obstacle: the reason why the job could not examine its subject, for the error of a run in CI.
     """
 
     title: str
@@ -140,6 +141,7 @@ class Report:
     next_steps: Sequence[Fix]
     scale: Scale
     outcome: str
+    obstacle: str = ""
 
     def __post_init__(self) -> None:
         """Check the evidence."""
@@ -161,4 +163,4 @@ class Report:
             return ""
         rows = [f"{row.title}: {row.verdict.text}." for row in self.rows if row.verdict.text in refused]
         reason = f"The assessment did not pass. {self.headline.text} ({self.summary})."
-        return " ".join([reason, *rows[:_MAX_FAILED_ROWS]])
+        return " ".join(filter(None, [reason, self.obstacle, *rows[:_MAX_FAILED_ROWS]]))

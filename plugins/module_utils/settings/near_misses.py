@@ -21,7 +21,15 @@ _COMMON_WORDS = {
     *("username", "vault", "version"),
 }
 """Any role can have a variable with such a word, so it is no mistake by itself."""
-_SAME_WORDS = {"restore": "recovery", "backup": "snapshot", "openbao": "vault", "bao": "vault", "k8s": "kubernetes"}
+_SAME_WORDS = {
+    "restore": "recovery",
+    "backup": "snapshot",
+    "openbao": "vault",
+    "bao": "vault",
+    "k8s": "kubernetes",
+    "creds": "credentials",
+}
+_WORDS_FOR_SNAPSHOT = ("time", "timestamp", "date", "point", "until", "target")
 _JOB_PREFIXES = (
     "vault_assess_",
     "vault_protect_",
@@ -69,6 +77,8 @@ def _is_misremembered(words: Words, ours: Words) -> bool:
     if words == [*ours, "url"]:
         return True
     names_job = "_".join(words).startswith(_JOB_PREFIXES)
+    if names_job and words[-1] in _WORDS_FOR_SNAPSHOT and ours == [*words[:-1], "snapshot"]:
+        return True
     if words[-1] in _COMMON_WORDS and not names_job:
         return False
     has_same_words = sorted(words) == sorted(ours)

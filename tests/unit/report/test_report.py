@@ -58,3 +58,7 @@ def test_an_assessment_of_an_earlier_release_is_shown_without_an_invented_covera
     for row in result["disasters"]:
         del row["covers"]
     assert as_words(build_report(result)).count("has not recorded") == 7
+
+
+def test_the_error_in_ci_says_why_the_cluster_could_not_be_assessed():
+    assert "It is sealed." in build_report(assess(problem="It is sealed.")).find_failure("fails")

@@ -7,7 +7,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.estate import Estate
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import conclude
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_input import list_unread
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts, iter_unused
 from unit.assessment.test_assessment import BUCKET, CLUSTER, NOW, STORE
 
 OURS, OTHER = "s3://backups/prod", "s3://other/prod"
@@ -64,3 +64,17 @@ def test_no_verdict_promises_a_recovery_from_another_store(variables, surviving)
     unread = list_unread([BUCKET], {"hostvars": {"localhost": variables}})
     rows = conclude(Estate(CLUSTER, [STORE], NOW, unread=unread))["disasters"]
     assert [row["id"] for row in rows if row["verdict"] == "survives"] == ["node_lost", *surviving]
+
+
+@pytest.mark.parametrize(
+    ("playbook", "controller", "count"),
+    [
+        ("recover_vault", {}, 1),
+        ("recover_vault", {"vault_recovery_snapshot": "previous"}, 0),
+        ("recover_vault_secrets", {"vault_recovery_snapshot": "previous"}, 1),
+        ("recover_vault_secrets", {"vault_recovery_snapshot": "previous", "vault_secrets_to": "file"}, 0),
+        ("recover_vault_secrets", {"vault_recovery_snapshot": "latest"}, 0),
+    ],
+)
+def test_a_choice_of_the_snapshot_that_has_no_effect_is_reported(playbook, controller, count):
+    assert len(list(iter_unused(playbook, controller, ["vault_recovery_snapshot"]))) == count

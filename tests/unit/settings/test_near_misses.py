@@ -25,6 +25,8 @@ SNAPSHOT = "vault_recovery_snapshot"
         ("recover_vault", "vault_snapshot_recovery", SNAPSHOT),
         ("recover_vault", "vault-recovery-snapshot", SNAPSHOT),
         ("recover_vault", "vault_recovery_snapshot_name", SNAPSHOT),
+        ("recover_vault", "vault_recovery_time", SNAPSHOT),
+        ("recover_vault", "vault_store_creds", "vault_store_credentials"),
         ("recover_vault", "vault_rto", "vault_recovery_rto"),
         ("recover_vault", "vault_keyshares", "vault_key_shares"),
         ("recover_vault_secrets", "vault_snapshot", "vault_secrets_snapshot"),

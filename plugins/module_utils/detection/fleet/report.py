@@ -118,7 +118,9 @@ def _list_blind(hosts: Sequence[Record], deploy: str, inventory: Sequence[str]) 
     rows = []
     for (kinds, details, advice), names in blind.items():
         ansible = shlex.join(["ansible", *options, names[0]])
-        fix = _build_fix(advice.replace("ansible HOST", ansible), deploy)
+        # An installation trusts its hosts, so it must reach no others. The last --limit counts.
+        limited = f"{deploy} --limit {shlex.quote(','.join(names))}"
+        fix = _build_fix(advice.replace("ansible HOST", ansible), limited)
         rows.append(Row(name_hosts(names), SCALE.get(BLIND), Evidence(details), fix, kinds, members=names))
     # One changed scanner matters more than a site that is switched off.
     frequency = Counter(row.aside for row in rows)

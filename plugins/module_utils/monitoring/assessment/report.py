@@ -15,7 +15,7 @@ from .outcomes import LATE, NO_RULE, NOBODY, NOT_SCRAPED, PAGED, UNKNOWN
 
 NAME = "monitoring-assessment"
 SCALE = Scale({PAGED: Level.GOOD, LATE: Level.DOUBTFUL, UNKNOWN: Level.DOUBTFUL, NOBODY: Level.BAD})
-_PREDICTION = "This is a prediction from the present rules, series and routes. The proof is a drill:"
+_PREDICTION = "This is a prediction from the present rules, series and routes. To prove it, see docs/guides/drills.md."
 _HEADLINES = {
     PAGED: "Each failure would page in time",
     LATE: "Some pages would be late",
@@ -38,7 +38,7 @@ def build_report(
         summary += f"; skipped: {', '.join(assessment['skipped'])}"
     rows = [shown for row in assessment["rows"] for shown in _iter_rows(row)]
     standing = [Notice(_describe_standing(alert)) for alert in assessment["standing"]]
-    next_steps = [Fix(_PREDICTION, format_playbooks("dr_drill", inventory=inventory))]
+    next_steps = [Fix(_PREDICTION)]
     if any("deploy_monitoring" in row.fix.advice for row in rows):
         next_steps.insert(0, _build_deployment(inventory, namespace))
     report = Report(

@@ -190,6 +190,11 @@ def test_a_host_that_reports_no_scan_is_not_clean(host):
     assert has_failed(assess(host=forge(host.reply(), scanned_at=0)), "blind")
 
 
+def test_the_installation_for_a_blind_host_reaches_no_other(host):
+    assessment = assess(new=forge(host.reply(), problems=[["not installed", "It has no scanner."]]), old=host.reply())
+    assert report.build_report(assessment, "deploy").rows[0].fix.command == "deploy --limit new"
+
+
 def test_times_follow_the_clock_of_the_controller(host):
     assert answers.parse({**host.reply(), "received": host.now + 86400}).scanned_at == host.now + 86400
 
