@@ -64,6 +64,9 @@ def test_the_kit_proves_the_key_shares_on_a_node(world, protected):
 
 
 def test_an_overwritten_secret_comes_back_on_a_node(world, protected):
+    # A scheduled snapshot would give the mistake to this recovery, or to the next one.
+    for host in world.hosts:
+        world.run(host, "systemctl stop custodes-snapshot.timer custodes-snapshot.service")
     world.write("apps/first", value="mistake")
     answers = {"vault_secrets_confirm": "1 prod", "vault_secrets_copy_password": "password of the copies"}
 
