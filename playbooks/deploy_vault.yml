@@ -82,4 +82,4 @@
         name: custodes.security_dr.vault_server
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -31,4 +31,4 @@
     - role: custodes.security_dr.vault_restore_test
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

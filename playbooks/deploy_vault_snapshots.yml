@@ -50,4 +50,4 @@
       when: vault_snapshot_kubernetes_manifest | default('') | length > 0
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -132,4 +132,4 @@
         tasks_from: finish
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

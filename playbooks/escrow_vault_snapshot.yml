@@ -166,4 +166,4 @@
           when: __vault_escrow_directory.path is defined
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -78,4 +78,4 @@
       when: inventory_hostname == 'localhost' and __vault_takeover_result.problem is truthy
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -223,4 +223,4 @@
             msg: "{{ __vault_secrets_result.summary }}"
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -162,4 +162,4 @@
           when: __vault_lost_window_repair.record is defined
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

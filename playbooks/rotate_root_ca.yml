@@ -208,4 +208,4 @@
       when: not ansible_check_mode and ca_rotation_retire | length > 0
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -96,4 +96,4 @@
       when: not ansible_check_mode or __vault_snapshot_result is not changed
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -95,4 +95,4 @@
             label: "{{ __alert_delivery_pods.urls[item] | default(inventory_hostname) }}"
 
 - name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/repeat_warnings.yml
+  ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -1,5 +1,6 @@
 ---
 # The last play of a playbook that changes something, unless its own result has these warnings.
+# It is private to the collection, and can change in any release.
 
 - name: Finish
   hosts: all:localhost
