@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
@@ -19,6 +19,7 @@ from ...base.errors import VaultConfigError, VaultError
 from ...base.redaction import Redactor, list_values, mask_values
 from ...base.secret_values import clean_secret
 from ...base.text import escape_message, escape_result
+from ...report.terminal import Line
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest
 from ...vault.client import VaultClient
@@ -60,10 +61,17 @@ Observe = Callable[[], Cluster]
 
 @dataclass(frozen=True)
 class Terminal:
-    """Functions that show a text and a warning to the operator."""
+    """The operator's screen and keyboard.
+
+    Attributes:
+        highlight: shows a line in a color. Without it, the line is ordinary text.
+        is_verbose: the operator wants the details, which otherwise only the record has.
+    """
 
     say: Callable[[str], None]
     warn: Callable[[str], None]
+    highlight: Callable[[str, str], None] | None = None
+    is_verbose: bool = False
 
 
 @dataclass
@@ -236,6 +244,14 @@ class Context:
         """Show lines to the operator."""
         if lines:
             self.terminal.say(escape_message(self._redactor.text("\n".join(lines))))
+
+    def show(self, lines: Iterable[Line]) -> None:
+        """Show a rendered plan or result to the operator."""
+        for line in lines:
+            if line.color and self.terminal.highlight:
+                self.terminal.highlight(self.clean(line.text), line.color)
+            else:
+                self.say([line.text])
 
     def warn(self, message: str) -> None:
         """Show a warning to the operator."""
