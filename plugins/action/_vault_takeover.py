@@ -16,7 +16,6 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
-    FileError,
     ProtectionError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit import namespace
@@ -25,7 +24,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.staleness
     advise_after_takeover,
     check_staleness,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_access import VARIABLE
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import SPARE
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import LOGINS
@@ -34,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.po
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import TAKEOVER_KEYS
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import RECOVERY
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
@@ -43,10 +42,10 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit im
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader, add_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import read_answers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set, to_plain
 
-SPEC: dict[str, dict[str, Any]] = {"step": {"type": "str", "required": True, "choices": ["ask", "prepare", "report"]}}
-_PASSWORD_QUESTION = "Password of the recovery kit, to update it. Leave it empty to skip"  # noqa: S105 - a question
+SPEC: dict[str, dict[str, Any]] = {"step": {"type": "str", "required": True, "choices": ["prepare", "report"]}}
 _SECRETS = ("kit_password", "store_credentials", "kit_store_credentials")
 
 
@@ -64,33 +63,13 @@ class ActionModule(Action):
         args, self._variables = self.validate_argument_spec(argument_spec=SPEC)[1], task_vars or {}
         if args["step"] == "report":
             return self._report()
-        if args["step"] == "ask":
-            return {"changed": False, "secrets": self._ask()}
         request = to_plain(self._templar.template(self._variables["__vault_takeover"]))
+        request |= read_answers(self._variables.get("vault_recovery_result")).get(TAKEOVER_KEYS, {})
         try:
             prepare = self._take_over_pods if request.get("kubernetes") else self._prepare
             return {} if self._task.check_mode else prepare(request)
         except (CustodesError, AnsibleError, ValueError) as error:
             return {"problem": hide(str(error), request, [request.get(name) for name in _SECRETS])}
-
-    def _ask(self) -> dict[str, Any]:
-        """Return the secrets of the request. A gap is only a warning, because the data must come back in any case."""
-        kit, secrets = CurrentKit(self._templar, self._variables), {}
-        try:
-            password = kit.find_password()
-            while kit.read(None)["exists"] and not password and (typed := ask(_PASSWORD_QUESTION, True)):
-                password = kit.find_password(typed)
-            if password:
-                given = read_set(self._variables["hostvars"]["localhost"], ("vault_recovery_store", VARIABLE))
-                keys = takeover.choose_keys(kit.read(password)["variables"], given, partial(ask, is_secret=True))
-                secrets = {"kit_password": password, **keys}
-            gaps = kit.list_takeover_gaps(password, has_writing_key="store_credentials" in secrets)
-            problem = " ".join(gap.value for gap in gaps)
-        except (FileError, AnsibleError) as error:
-            problem = str(error)
-        if problem:
-            Display().warning(f"The takeover will be incomplete, so run protect_vault afterward. {problem}")
-        return secrets
 
     def _prepare(self, request: Mapping[str, Any]) -> dict[str, Any]:
         kit = CurrentKit(self._templar, self._variables)

@@ -12,16 +12,15 @@ from typing import Any
 
 from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import count_missing
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import read_answer
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import collect_shares, read_answer
 
 SPEC = {"prompt": {"type": "str", "required": True}, "key_threshold": {"type": "int", "default": 0}}
 
 
 def _ask(prompt: str) -> str:
     text = f"{prompt} (input is hidden, end with Enter):"
-    return read_answer(text, is_secret=True).strip("\n")
+    return read_answer(text, is_secret=True)
 
 
 class ActionModule(Action):
@@ -38,17 +37,13 @@ class ActionModule(Action):
             return {"failed": True, "msg": "Cannot prompt: the result would show the secret. Set no_log: true."}
         display = Display()
         prompt = f"[{self._task.get_name()}]\n{options['prompt']}"
-        answers: list[str] = []
+        answer = ""
         try:
-            while (answer := _ask(prompt)).strip():
-                answers.append(answer)
-                if not (missing := count_missing(answers, options["key_threshold"])):
-                    break
-                prompt = f"Enter the next key share ({missing} more), or nothing to stop"
+            answer = collect_shares(_ask, prompt, options["key_threshold"])
         except AnsiblePromptNoninteractive:
             display.warning("Not waiting for response to prompt as stdin is not interactive")
         except AnsiblePromptInterrupt:
             # no_log hides the message of the result.
             display.warning(message := "The prompt was interrupted.")
             return {"failed": True, "msg": message}
-        return {"changed": False, "user_input": "\n".join(answers)}
+        return {"changed": False, "user_input": answer}

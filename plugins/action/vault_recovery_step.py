@@ -25,36 +25,27 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import drop_backup_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_namesake, read_request
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import MARKER, find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import read_namespace
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.check import check_cronjob
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import discovery, opening
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import (
     Context,
     Terminal,
     hide_secrets,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.loop import Answers
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.inventory import Inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
     Host,
     Settings,
     normalize_lists,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import namespace_steps, survey
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import (
-    KitRun,
-    NamespaceRun,
-    RebuildRun,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.replace import survey as replace_survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
     STORES_SPEC,
     is_url,
@@ -67,13 +58,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.active_
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import Route
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import find_edition, read_former_records
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import showing_progress
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery_terminal import open_terminal
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import add_answers, read_answers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 SPEC: dict[str, dict[str, Any]] = {
@@ -115,24 +108,21 @@ class ActionModule(Action):
             return {"failed": True, "msg": missing_required_lib("hvac")}
         if previous and previous.get("ended"):
             return {**previous, "changed": False, "skipped": True}
+        through = args["through"] or (previous or {}).get("through", 0)
         self._apply_environment()
         settings = Settings(directory="")
         try:
             settings = read_settings(self._add_common_store(args["options"]), task_vars or {})
             settings = replace(settings, escrow_stores=self._read_optional_stores("vault_escrow_stores"))
             allow_ssh(task_vars, settings.list_node_hosts())
-            begun = self._begin(settings, previous, args["answers"], task_vars or {})
-            through = args["through"] or previous["through"]
-            if isinstance(begun, Context):
-                if kit := begun.journal.get(NamespaceRun).kit:
-                    begun.decrypt = CurrentKit(self._templar, task_vars or {}, kit).decrypt
-                    begun.parse = parse_manifest
-                if settings.quorum and begun.run.kubernetes:
-                    begun.check_cronjob = partial(_check_cronjob, begun.run.kubernetes, task_vars or {})
-                for url, host in begun.run.hosts.items():
-                    Route.detour.assign(url, host)
-                return procedures.advance(begun, through, args["answers"])
-            return {"changed": False, "ended": False, "again": True, "through": through, **begun}
+            with showing_progress(self._task.name) as progress:
+                context = self._open(settings, open_terminal(progress), previous, task_vars or {})
+                try:
+                    result = procedures.advance(context, through, to_plain(args["answers"]))
+                finally:
+                    # The messages below must also hide the secrets that the operator has typed.
+                    settings = context.settings
+            return add_answers(result, settings.typed)
         except CustodesError as error:
             return {"failed": True, "msg": hide_secrets(settings, str(error)), "error_type": type(error).__name__}
         except Exception as error:
@@ -140,61 +130,32 @@ class ActionModule(Action):
             error.args = tuple(hide_secrets(settings, item) if isinstance(item, str) else item for item in error.args)
             raise
 
-    def _begin(
-        self, settings: Settings, previous: Mapping[str, Any] | None, answers: Answers, variables: Mapping[str, Any]
-    ) -> Context | dict[str, Any]:
-        """Return the run, or the request whose answers it needs before it knows its nodes."""
-        terminal, hostvars = Terminal(Display().display, Display().warning), variables.get("hostvars", {})
+    def _open(
+        self, settings: Settings, terminal: Terminal, previous: Mapping[str, Any] | None, variables: Mapping[str, Any]
+    ) -> Context:
+        inventories = to_plain(variables.get("ansible_inventory_sources", []))
+        is_in_kit = "vault_kit_url" in variables["hostvars"]["localhost"]
+        settings = replace(settings, inventories=inventories, is_in_kit=is_in_kit, typed=read_answers(previous))
         if settings.replaces_node:
-            return self._begin_replacement(settings, terminal, previous, answers, variables)
-        rebuild = RebuildRun()
+            # With a common journal, a later recovery would take the new node for a server that it may overwrite.
+            settings = replace(settings, directory=f"{settings.directory}/replace-node")
         if previous is None:
-            _check_kit_is_loaded(settings, variables)
-            saved = _read_saved_servers(variables)
-            if saved.servers and survey.may_be_blank(settings):
-                return {"is_surveying": True, "request": survey.request_survey(settings, saved.servers, hostvars)}
-        elif previous.get("is_surveying"):
-            if survey.finds_blank_host(answers):
-                saved = _read_saved_servers(variables)
-                rebuild = RebuildRun(saved.servers, saved.stored, saved.own_pki)
-                settings = survey.accept_hosts(settings, rebuild, to_plain(answers), hostvars)
-        elif previous.get("is_discovering"):
-            settings = discovery.complete_hosts(settings, answers, hostvars)
+            context = opening.prepare(settings, terminal, self._task.check_mode)
         else:
-            return opening.resume(settings, terminal, previous)
-
-        if hosts := discovery.list_hosts_to_ask(settings):
-            return {"is_discovering": True, "request": discovery.request_reports(hosts, hostvars)}
-        settings, pods = _survey_namespace(settings, variables)
-        context = opening.start(settings, terminal, self._task.check_mode, pods.missing_urls)
-        if edition := find_edition(variables):
-            records = read_former_records(variables, settings.stores) if settings.store and not settings.quorum else {}
-            former = {label: record._asdict() for label, record in records.items()}
-            context.journal.put(KitRun(edition._asdict(), former))
-        context.journal.put(pods)
-        context.journal.put(rebuild)
-        return context
-
-    def _begin_replacement(
-        self,
-        settings: Settings,
-        terminal: Terminal,
-        previous: Mapping[str, Any] | None,
-        answers: Answers,
-        variables: Mapping[str, Any],
-    ) -> Context | dict[str, Any]:
-        # With a common journal, a later recovery would take the new node for a server that it may overwrite.
-        settings = replace(settings, directory=f"{settings.directory}/replace-node")
-        if previous is not None and not previous.get("is_surveying"):
-            return opening.resume(settings, terminal, previous)
-        kit, rebuild = _read_kit(variables)
-        hostvars = variables["hostvars"]
-        if previous is None:
-            return {"is_surveying": True, "request": replace_survey.request_survey(settings, kit, rebuild, hostvars)}
-        settings, progress = replace_survey.accept_hosts(settings, kit, rebuild, to_plain(answers), hostvars)
-        context = opening.start(settings, terminal, self._task.check_mode)
-        context.journal.put(rebuild)
-        context.journal.put(progress)
+            context = opening.resume(settings, terminal, to_plain(previous))
+        kit = find_kit(inventories)
+        context.inventory = Inventory(
+            hostvars=variables["hostvars"],
+            kit=kit,
+            read_kit_hosts=read_kit_hosts,
+            find_edition=partial(find_edition, variables),
+            read_former_records=partial(read_former_records, variables),
+            ask_takeover_keys=lambda: CurrentKit(self._templar, variables).ask_takeover_keys(context.warn),
+        )
+        context.decrypt = lambda content: CurrentKit(self._templar, variables, str(kit)).decrypt(content)
+        context.parse = parse_manifest
+        if settings.quorum and settings.kubernetes:
+            context.check_cronjob = partial(_check_cronjob, context)
         return context
 
     def _add_common_store(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -225,57 +186,12 @@ class ActionModule(Action):
             os.environ.update({name: str(value) for name, value in self._templar.template(variables).items()})
 
 
-def _check_kit_is_loaded(settings: Settings, variables: Mapping[str, Any]) -> None:
-    lacks_variables = not (settings.snapshot or settings.quorum or "vault_kit_url" in variables)
-    if lacks_variables and (kit := find_kit()):
-        raise RecoveryError(
-            f"Cannot start the recovery: Ansible reads the kit's variables only for an inventory file in {kit}. "
-            "Nothing was changed. Copy your inventory there, and name that copy with -i."
-        )
-
-
-def _read_kit(variables: Mapping[str, Any]) -> tuple[replace_survey.Kit, RebuildRun]:
-    path = find_kit(variables.get("ansible_inventory_sources", ()))
-    if path is None:
-        raise replace_survey.refuse("Run this playbook in the recovery kit, which protect_vault writes.")
-    urls = {name: host["vault_api_addr"] for name, host in read_kit_hosts(path).items() if "vault_api_addr" in host}
-    has_second_site = bool(read_kit_hosts(path, GROUPS["b"]))
-    kit = replace_survey.Kit(read_json(path / MARKER)["cluster_id"], urls, has_second_site)
-    saved = read_servers(path)
-    return kit, RebuildRun(saved.servers, saved.stored, saved.own_pki)
-
-
-def _read_saved_servers(variables: Mapping[str, Any]) -> SavedServers:
-    kit = find_kit(variables.get("ansible_inventory_sources", ()))
-    try:
-        return read_servers(kit) if kit else SavedServers()
-    except CustodesError as error:
-        Display().warning(f"This recovery needs running servers, because it cannot build them. {error}")
-        return SavedServers()
-
-
-def _check_cronjob(pods: Mapping[str, str], variables: Mapping[str, Any]) -> tuple[bool | None, str]:
-    kit, saved = find_kit(variables.get("ansible_inventory_sources", ())), None
+def _check_cronjob(context: Context) -> tuple[bool | None, str]:
+    kit, saved = context.inventory.kit, None
     # The kit only knows whether the CronJob is in another namespace.
     with suppress(CustodesError):
         saved = read_namespace(kit) if kit else None
-    return check_cronjob(pods, saved)
-
-
-def _survey_namespace(settings: Settings, variables: Mapping[str, Any]) -> tuple[Settings, NamespaceRun]:
-    kit, saved = find_kit(variables.get("ansible_inventory_sources", ())), None
-    if kit and settings.kubernetes and not settings.quorum:
-        try:
-            saved = read_namespace(kit)
-        except CustodesError as error:
-            Display().warning(f"This recovery needs running pods, and does not start the backups. {error}")
-    if not (kit and saved):
-        return settings, NamespaceRun()
-    settings, pods = namespace_steps.survey(settings, kit, saved)
-    if pods.lost_context:
-        current = settings.kubernetes["context"]
-        Display().warning(f"The kubeconfig lacks the kit's context {pods.lost_context}, so this run uses {current}.")
-    return settings, pods
+    return check_cronjob(context.run.kubernetes or {}, saved)
 
 
 def is_outside_store(snapshot: str) -> bool:

@@ -33,7 +33,7 @@ options:
       - V(report) collects the results of the hosts.
     type: str
     required: true
-    choices: [ask, prepare, report]
+    choices: [prepare, report]
 """
 
 EXAMPLES = r"""

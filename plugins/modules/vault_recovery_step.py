@@ -13,7 +13,8 @@ version_added: 1.1.0
 description:
   - Used by the roles C(vault_recovery) and C(vault_quorum).
   - Observes the nodes, decides the next step, runs it, and writes the journal.
-  - If a step needs a host or the operator, the task returns a request. The role performs it and calls again.
+  - A step asks the operator itself. For work on the hosts, the task returns a request. The role performs it and
+    calls again.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

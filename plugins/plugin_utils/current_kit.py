@@ -6,11 +6,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
+from ansible.errors import AnsibleError
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, VaultCipher, build_request
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
@@ -21,9 +23,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit import co
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import open_kit, write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.secrets import SECRETS, recall_password
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import Gap, list_gaps
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_access import VARIABLE
+from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import (
+    Gap,
+    choose_keys,
+    list_gaps,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory, read_edition
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+
+_PASSWORD_QUESTION = "Password of the recovery kit, to update it. Leave it empty to skip"  # noqa: S105 - a question
 
 
 class CurrentKit:
@@ -70,6 +80,25 @@ class CurrentKit:
         """Return the text of an encrypted file, or None if no password of `find_password` opens it."""
         texts = (VaultCipher(self._templar, password).decrypt(content) for password in self._list_passwords(typed))
         return next(filter(None, texts), None)
+
+    def ask_takeover_keys(self, warn: Callable[[str], None]) -> dict[str, Any]:
+        """Return the secrets of a takeover. A gap is only a warning, because the data must come back in any case."""
+        secrets = {}
+        try:
+            password = self.find_password()
+            while self.read(None)["exists"] and not password and (typed := ask(_PASSWORD_QUESTION, True)):
+                password = self.find_password(typed)
+            if password:
+                given = read_set(self._variables["hostvars"]["localhost"], ("vault_recovery_store", VARIABLE))
+                keys = choose_keys(self.read(password)["variables"], given, partial(ask, is_secret=True))
+                secrets = {"kit_password": password, **keys}
+            gaps = self.list_takeover_gaps(password, has_writing_key="store_credentials" in secrets)
+            problem = " ".join(gap.value for gap in gaps)
+        except (FileError, AnsibleError) as error:
+            problem = str(error)
+        if problem:
+            warn(f"The takeover will be incomplete, so run protect_vault afterward. {problem}")
+        return secrets
 
     def list_takeover_gaps(self, typed_password: str = "", *, has_writing_key: bool = False) -> list[Gap]:
         """Return what a takeover onto new hosts lacks. Raises FileError."""

@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.node_certific
     read_ca_files,
     read_operator_certificate,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import read_answers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain
 
@@ -88,7 +89,7 @@ class RebuildHost:
         return {name: value or "" for name, value in given.items()}
 
     def _read_secrets(self, plan: HostPlan) -> dict[str, str]:
-        typed = to_plain(self.task_vars.get("__vault_recovery_interview", {})).get("answers", {})
+        typed = read_answers(self.task_vars.get("vault_recovery_result"))
         return {**read_typed_secrets(plan["server"]["needs"], typed), **self._read_given_secrets()}
 
     def _install(self, options: Result) -> Result:

@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
+    AGE_KEY,
     Settings,
     needs_age_key,
 )
@@ -39,7 +40,7 @@ def read_recovery(variables: Mapping[str, Any]) -> Settings:
     escrow_stores = read_stores(variables.get("vault_escrow_stores", []), "vault_escrow_stores", controller=True)
     settings = replace(read_settings(options, {"groups": {}}), escrow_stores=escrow_stores)
     if settings.store and any(map(needs_age_key, settings.list_escrow_stores(settings.stores))):
-        return replace(settings, typed_age_identity=ask("Private age key of the store", True))
+        return replace(settings, typed={AGE_KEY: ask("Private age key of the store", True)})
     return settings
 
 

@@ -109,7 +109,7 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     without_terminal = recovery.run()
     assert "vault_recovery_accept_risks to leases" in without_terminal.record["problem"]
     assert cluster.nodes[0].health() == 501
-    recovery.typed["ask_leases"] = "yes"
+    recovery.typed["leases"] = "yes"
     refused = recovery.run(auth=newer_login)
     assert "knows only the credentials and policies that existed at" in refused.record["problem"]
 

@@ -181,7 +181,7 @@ def test_an_escrow_snapshot_of_1_0_in_its_own_store_opens_a_directory_and_the_ru
     world.cluster.wipe_and_start()
     stores = [{"type": "filesystem", "path": str(own)}]
     recovery = Recovery.of(world.origin, tmp_path, snapshot=str(snapshot.parent), escrow_stores=stores, key_shares=[])
-    recovery.typed = {"ask_recovery_shares": " ".join(world.shares)}
+    recovery.typed = {"key_shares": " ".join(world.shares)}
 
     plan = recovery.run(check=True)
     assert (plan.rc, plan.action, recovery.directory.exists()) == (0, "initialize", False), plan.output

@@ -64,7 +64,7 @@ class Recovery:
 
     Attributes:
         variables: the inventory's variables, by host.
-        typed: the operator's answers, by the name of the prompt's task file.
+        typed: the operator's answers, by the name of the question.
     """
 
     settings: Settings
@@ -118,7 +118,7 @@ class Recovery:
         self._run, self._commands = None, []
         try:
             with mock.patch.object(BaseStep, "perform", _with_hooks(before or {}, after or {})):
-                result = self._advance(settings, Terminal(lines.append, lines.append), check)
+                result = self._advance(settings, Terminal(lines.append, lines.append, ask=self._type), check)
         except CustodesError as error:
             result = {"failed": True, "msg": str(error)}
         except Killed:
@@ -130,6 +130,9 @@ class Recovery:
                 lock.rmdir()
         output = "\n".join([*lines, result.get("msg", "")])
         return self._outcome(2 if result.get("failed") else 0, output, settings)
+
+    def _type(self, question):
+        return self.typed.get(question["name"])
 
     def _outcome(self, status, output, settings):
         failure = self._run and self._run.failure
@@ -148,22 +151,15 @@ class Recovery:
         return procedures.advance(context, Step.FINISH.number, answers)
 
     def _advance(self, settings, terminal, check):
-        result = self._call(opening.start(settings, terminal, check))
+        context = opening.start(settings, terminal, check)
+        result = self._call(context)
         while not result["ended"]:
             request = result["request"]
-            if request["task"] in ("ask_key_shares", "ask_recovery_shares"):
-                settings = replace(settings, typed_key_shares=self.typed.get(request["task"], ""))
-            if request["task"] == "ask_leases":
-                settings = replace(settings, typed_lease_answer=self.typed.get(request["task"], ""))
-            if request["task"] == "ask_age_key":
-                settings = replace(settings, typed_age_identity=self.typed.get(request["task"], ""))
-            if request["task"] == "interview":
-                unanswered = {question["name"]: None for question in request["input"]["questions"]}
-                settings = replace(settings, typed={**unanswered, **settings.typed})
             changes = [one for one in request["operations"] if one["name"] in ("stop", "start", "set_aside")]
             self._commands += [(one["name"], one["host"]) for one in changes]
             answers = [{"item": one, **self.answer(one, terminal, check)} for one in request["operations"]]
-            result = self._call(opening.resume(settings, terminal, result), answers)
+            context = opening.resume(replace(settings, typed=context.settings.typed), terminal, result)
+            result = self._call(context, answers)
         return result
 
     def answer(self, operation, terminal, check):

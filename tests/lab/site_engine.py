@@ -166,21 +166,24 @@ class _Run:
         return Finished(2 if result.get("failed") else 0, "\n".join([*self._lines, result.get("msg", "")]), directory)
 
     def _advance(self):
-        failover, terminal = self._failover, Terminal(self._say, self._say)
+        failover, terminal = self._failover, Terminal(self._say, self._say, ask=self._confirm)
         options = _StepAction(failover.vault_store)._add_common_store(self._options)
         settings = vault_recovery_step.read_settings(options, self._controller.variables)
-        result = procedures.advance(opening.start(settings, terminal, failover.check), Step.FINISH.number)
+        context = opening.start(settings, terminal, failover.check)
+        result = procedures.advance(context, Step.FINISH.number)
         while not result["ended"]:
             request = json.loads(json.dumps(result["request"]))
             self._reach(f"request {request['step']}")
-            if not request["operations"]:
-                assert request["task"] == "ask_confirmation", request
-                failover.on_prompt()
-                settings = replace(settings, typed_confirmation=f"site-{failover.to}")
             with ThreadPoolExecutor(len(settings.production) if request["task"] == "on_sites" else 1) as pool:
                 answers = list(pool.map(self._answer, request["operations"]))
-            result = procedures.advance(opening.resume(settings, terminal, result), Step.FINISH.number, answers)
+            context = opening.resume(replace(settings, typed=context.settings.typed), terminal, result)
+            result = procedures.advance(context, Step.FINISH.number, answers)
         return result
+
+    def _confirm(self, question):
+        assert question["name"] == "confirmation", question
+        self._failover.on_prompt()
+        return f"site-{self._failover.to}"
 
     def _answer(self, operation):
         """Do what the role's on_sites.yml and on_hosts.yml do."""

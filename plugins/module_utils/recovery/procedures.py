@@ -8,6 +8,7 @@
 - replace/ builds a node on a blank host, and joins it to a living cluster.
 - failover/ makes the other one of two sites the active one.
 
+All begin with first_steps.py.
 In each of them, decide.py has the order, steps.py lists the steps, and the files ``*_steps.py`` do the work.
 engine/ runs a procedure and keeps its journal, common/ has the steps that they share, and report/ writes the record.
 """
@@ -16,10 +17,11 @@ from __future__ import annotations
 
 from typing import Any
 
+from . import first_steps
 from .engine import loop
 from .engine.context import Context
 from .engine.settings import Settings
-from .engine.step import Procedure
+from .engine.step import BaseStep, Procedure
 from .failover.decide import FAILOVER
 from .quorum.decide import QUORUM
 from .rebuild.decide import RECOVERY
@@ -36,5 +38,11 @@ def choose_procedure(settings: Settings) -> Procedure:
 
 
 def advance(context: Context, through: int, answers: loop.Answers = ()) -> dict[str, Any]:
-    """Continue the run that `opening.start` or `opening.resume` has returned. See `loop.advance`."""
-    return loop.advance(choose_procedure(context.settings), context, through, answers)
+    """Continue the run that a function of opening.py has returned. See `loop.advance`."""
+    chosen = choose_procedure(context.settings)
+
+    def decide(current: Context) -> BaseStep | None:
+        return chosen.decide(current) if current.run.is_open else first_steps.decide(current)
+
+    whole = Procedure((*first_steps.FirstStep, *chosen.steps), decide, chosen.explain)
+    return loop.advance(whole, context, through, answers)

@@ -8,9 +8,7 @@ __vault_quorum_options: >-
     'quorum_wait_timeout': vault_quorum_wait_timeout,
     'directory': vault_quorum_directory,
     'ca_cert': vault_recovery_ca_cert | default(lookup('custodes.security_dr._vault_default', 'ca_cert'), true),
-    'typed_key_shares': __vault_quorum_prompt.user_input | default(none),
     'ask_token': vault_ask_token | default(none),
-    'typed_token': __vault_quorum_token.user_input | default(none),
     'versions': {
       'ansible': ansible_version.full,
     },

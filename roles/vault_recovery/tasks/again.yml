@@ -1,17 +1,7 @@
 ---
-# A step that is waiting for its request makes the steps after it wait, too. This file also finishes those steps.
-# Every host of the play gets the task file of the request. The first host is localhost.
-- name: Perform the request of the step
+# Each of these files performs the request, calls the step, and comes back here. Ansible has no other loop over several tasks.
+- name: Give the hosts further work, if there is any
   ansible.builtin.include_tasks: "{{ vault_recovery_result.request.task }}.yml"
-
-- name: Continue the step
-  custodes.security_dr.vault_recovery_step:
-    options: "{{ __vault_recovery_options }}"
-    previous: "{{ vault_recovery_result | default({}) }}"
-    answers: "{{ __vault_recovery_answers }}"
-  run_once: true # noqa: run-once[task]
-  register: vault_recovery_result
-
-- name: Repeat until the step is finished
-  ansible.builtin.include_tasks: again.yml
-  when: vault_recovery_result.again
+  when: vault_recovery_result.again | default(false)
+  # One worker is enough to skip the task.
+  run_once: "{{ not vault_recovery_result.again | default(false) }}" # noqa: run-once[task]

@@ -1,5 +1,5 @@
 ---
-# If the step needs the age key or the addresses of the hosts, plan.yml asks for them and finishes the step.
+# If the step must look at the hosts first, plan.yml does that and finishes the step.
 - name: Step 1 - Choose the snapshot
   custodes.security_dr.vault_recovery_step:
     through: 1

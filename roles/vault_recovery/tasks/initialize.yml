@@ -1,6 +1,6 @@
 ---
 - name: Stop the other nodes, if the playbook can start them again
-  ansible.builtin.import_tasks: on_hosts.yml
+  ansible.builtin.import_tasks: operations.yml
 
 - name: Step 3 - Initialize a temporary cluster, or take a safety snapshot
   custodes.security_dr.vault_recovery_step:

@@ -11,5 +11,13 @@
   register: __vault_recovery_site_answer
   when: inventory_hostname in vault_recovery_result.request.operations | selectattr('name', 'eq', 'site') | map(attribute='host')
 
-- name: Continue with the answers of the sites
-  ansible.builtin.import_tasks: continue_failover.yml
+- name: Continue with the results of the sites
+  custodes.security_dr.vault_recovery_step:
+    options: "{{ __vault_recovery_options }}"
+    previous: "{{ vault_recovery_result | default({}) }}"
+    answers: "{{ __vault_recovery_site_answers }}"
+  run_once: true # noqa: run-once[task]
+  register: vault_recovery_result
+
+- name: Finish the step
+  ansible.builtin.import_tasks: again.yml

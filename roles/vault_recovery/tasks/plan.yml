@@ -1,6 +1,6 @@
 ---
 - name: Lock and inspect the nodes
-  ansible.builtin.import_tasks: on_hosts.yml
+  ansible.builtin.import_tasks: operations.yml
 
 - name: Step 2 - Check the cluster and plan the recovery
   custodes.security_dr.vault_recovery_step:
@@ -11,6 +11,5 @@
   run_once: true # noqa: run-once[task]
   register: vault_recovery_result
 
-- name: Continue step 2 if it needs the operator or the hosts
-  ansible.builtin.include_tasks: again.yml
-  when: vault_recovery_result.again
+- name: Finish the step
+  ansible.builtin.import_tasks: again.yml

@@ -1,5 +1,16 @@
 ---
 - name: Take over the backups, and update the kit
-  ansible.builtin.include_tasks: "{{ role_path }}/../../playbooks/tasks/take_over.yml"
+  ansible.builtin.import_tasks: ../../../playbooks/tasks/take_over.yml
   vars:
-    __vault_takeover: "{{ vault_recovery_result.request.input | combine(__vault_takeover_keys.secrets) }}"
+    __vault_takeover: "{{ vault_recovery_result.request.operations[0].options }}"
+
+- name: Continue with the result of the takeover
+  custodes.security_dr.vault_recovery_step:
+    options: "{{ __vault_recovery_options }}"
+    previous: "{{ vault_recovery_result | default({}) }}"
+    answers: "{{ [dict(__vault_takeover_result, item=vault_recovery_result.request.operations[0])] }}"
+  run_once: true # noqa: run-once[task]
+  register: vault_recovery_result
+
+- name: Finish the step
+  ansible.builtin.import_tasks: again.yml

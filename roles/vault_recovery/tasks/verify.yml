@@ -8,6 +8,5 @@
   run_once: true # noqa: run-once[task]
   register: vault_recovery_result
 
-- name: Continue step 6 if it needs the operator or the hosts
-  ansible.builtin.include_tasks: again.yml
-  when: vault_recovery_result.again
+- name: Finish the step
+  ansible.builtin.import_tasks: again.yml

@@ -71,7 +71,7 @@ def test_an_unusable_store_of_the_recovery_stops_it(sites, store):
 )
 def test_only_an_unattended_run_does_without_the_key_of_vault_store(sites, is_default, confirm, asks):
     sites.run(
-        "fence" if confirm else "ask_confirmation",
+        "fence" if confirm else "inspect_sites_again",
         lost=A,
         store=ENCRYPTED,
         has_default_store=is_default,

@@ -24,7 +24,7 @@ PROTECTED = manifest("custodes", "custodes/")
     ("given", "recorded", "canaries", "mount"),
     [
         ({}, PROTECTED, ["custodes/canary"], None),
-        ({"typed_login": "t"}, PROTECTED, ["custodes/canary"], None),
+        ({"typed": {"login": "t"}}, PROTECTED, ["custodes/canary"], None),
         ({"auth": APPROLE}, PROTECTED, ["custodes/canary"], "custodes"),
         ({"auth": APPROLE}, manifest("ops/dr"), [], "ops/dr"),
         ({"auth": APPROLE}, manifest("custodes", "custodes/", "auth/approle/"), [], None),

@@ -46,11 +46,9 @@ def recover(start, cluster):
     def run(answer=None, *, check=False, **options):
         context = start(**{"snapshot": "latest", "store": cluster.options, "auth": {"token": "t0ken"}, **options})
         context.run.check_mode = check
-        has_asked = loop.advance(RESTORE, context, 1).get("again", False)
-        if has_asked:
-            context.settings = replace(context.settings, typed={"state": answer})
-            loop.advance(RESTORE, context, 1)
-        return context, has_asked
+        context.terminal = replace(context.terminal, ask=lambda _question: answer)
+        loop.advance(RESTORE, context, 1)
+        return context, "state" in context.settings.typed
 
     return run
 

@@ -8,7 +8,6 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common import end_steps as end
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Node
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum import vote_steps
@@ -82,17 +81,6 @@ def test_absent_nodes_are_named_once_with_the_number_of_voters(start, known, cou
     vote_steps.note_absent(context)
     problem = context.state["steps"][-1]["detail"]["problem"]
     assert [problem.count(text) for text in (f": {count}.", "v2", "v3", "v4", "old data")] == [1, 0, 1, 1, 1]
-
-
-def test_step_2_repeats_the_request_for_the_age_key(start):
-    context = start(snapshot="latest", store={"type": "filesystem", "path": "/backups", "age_recipients": []})
-    for through in (1, 2):
-        result = procedures.advance(context, through)
-        assert (result["again"], result["request"]["task"], result["request"]["operations"]) == (
-            True,
-            "ask_age_key",
-            [],
-        )
 
 
 @pytest.mark.parametrize(

@@ -101,13 +101,9 @@ def start(tmp_path, network):
 
 def advance(context, **replies):
     """Answer the questions. Return the first step that needs a host, or the error."""
-    context.settings = replace(context.settings, has_takeover_keys=True, typed={})
-    while request := (result := procedures.advance(context, 2)).get("request"):
-        if request["operations"]:
-            return request["step"]
-        for question in request["input"].get("questions", ()):
-            context.settings.typed[question["name"]] = replies.get(question["name"])
-    return result["msg"]
+    context.terminal = replace(context.terminal, ask=lambda question: replies.get(question["name"]))
+    result = procedures.advance(context, 2)
+    return result.get("msg") or result["request"]["step"]
 
 
 @pytest.mark.parametrize(

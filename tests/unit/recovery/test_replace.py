@@ -74,6 +74,8 @@ class Cluster:
         return self.status(client, path)[1]
 
     def perform(self, operation):
+        if operation["name"] == "take_over":
+            return {"item": operation, "problem": self.takeover_problem, "notes": [], "snapshot": "one.snap"}
         step = operation["options"].get("step")
         if step in ("install", "start"):
             self.changes.append(step)
@@ -92,8 +94,7 @@ class Cluster:
         store = {"type": "filesystem", "path": str(self.directory)}
         settings = Settings(str(self.directory / "run"), "latest", hosts=hosts, store=store, auth={"token": "of-kit"})
         settings = replace(settings, replaces_node=True, replace_confirm=confirm, redundancy_timeout=0)
-        result = {"problem": self.takeover_problem, "notes": [], "snapshot": "one.snap"}
-        settings = replace(settings, has_takeover_keys=True, takeover_result=result, key_shares=self.shares)
+        settings = replace(settings, key_shares=self.shares)
         answers = []
         for host in hosts:
             state = self.state if host.name == self.new else "running"
@@ -110,13 +111,12 @@ class Cluster:
         """Return the error of a whole run, or ""."""
         context, answers = self.open(list(confirm), check), []
         replies = {"administrator": "hush-hush", "replace": typed}
+        context.terminal = replace(context.terminal, ask=lambda question: replies.get(question["name"]))
         while not (result := procedures.advance(context, 7, answers))["ended"]:
             if not check:
                 context.journal = Journal.load(context.directory)
                 context.journal.continue_run()
             answers = list(map(self.perform, result["request"]["operations"]))
-            for question in result["request"].get("input", {}).get("questions", ()):
-                context.settings.typed[question["name"]] = replies.get(question["name"])
         return result.get("msg", "")
 
 

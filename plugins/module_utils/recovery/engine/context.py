@@ -30,9 +30,10 @@ from ...vault.operator import revoke
 from ...vault.statefulset import StatefulSet, open_statefulset
 from . import manifest_defaults
 from .facts import State
+from .inventory import Inventory
 from .journal import Journal, check_lock
-from .run import Run
-from .settings import PKI_TOKEN, TARGET_TOKEN, Settings
+from .run import Question, Run
+from .settings import LOGIN, PKI_TOKEN, PROMOTER, TARGET_TOKEN, Settings
 
 _Value = TypeVar("_Value")
 _SECRET_OPTIONS = (
@@ -66,17 +67,22 @@ class Terminal:
     Attributes:
         highlight: shows a line in a color. Without it, the line is ordinary text.
         is_verbose: the operator wants the details, which otherwise only the record has.
+        ask: returns the answer, or None if no operator can answer.
+        begin_step, begin_request: get the title of the work that begins on the controller, and on the hosts.
     """
 
     say: Callable[[str], None]
     warn: Callable[[str], None]
     highlight: Callable[[str, str], None] | None = None
     is_verbose: bool = False
+    ask: Callable[[Question], str | None] = lambda _question: None
+    begin_step: Callable[[str], None] = lambda _title: None
+    begin_request: Callable[[str], None] = lambda _title: None
 
 
 @dataclass
 class Context:
-    """One call of the procedure. Only the journal outlives it.
+    """One call of the procedure. Only the journal and the operator's answers outlive it.
 
     Attributes:
         answers: results of the operations of the step's request, each with its operation in ``item``.
@@ -91,6 +97,7 @@ class Context:
     settings: Settings
     journal: Journal
     terminal: Terminal
+    inventory: Inventory = field(default_factory=Inventory, repr=False)
     answers: list[dict[str, Any]] = field(default_factory=list)
     outcome: dict[str, Any] = field(default_factory=dict)
     cleanup: ExitStack = field(default_factory=ExitStack)
@@ -240,6 +247,17 @@ class Context:
         logins = LoginHistory(login) if login else self.logins
         return logins.session(self.connection(self.nodes[0], self.settings.login_namespace))
 
+    def ask(self, questions: Iterable[Question]) -> None:
+        """Ask the operator those questions that this run has not asked yet."""
+        for question in questions:
+            if question["name"] not in self.settings.typed:
+                self.keep_answer(question["name"], self.terminal.ask(question))
+
+    def keep_answer(self, name: str, answer: object) -> None:
+        """Add an answer to the settings. It may be a secret, so the journal does not get it."""
+        self.settings = replace(self.settings, typed={**self.settings.typed, name: answer})
+        self.use_facts()
+
     def say(self, lines: Sequence[str]) -> None:
         """Show lines to the operator."""
         if lines:
@@ -265,7 +283,7 @@ class Context:
         """Return the answer of a server or a store without secrets and without control characters."""
         return cast("_Value", escape_result(self._redactor.result(value)))
 
-    @cached_property
+    @property
     def _redactor(self) -> Redactor:
         return _make_redactor(self.settings)
 
@@ -290,10 +308,8 @@ def hide_secrets(settings: Settings, message: str) -> str:
     sources = (settings.auth, *settings.previous_auth, *settings.stores, *settings.escrow_stores)
     nested = [options.get(name) for options in sources for name in _SECRET_OPTIONS]
     secrets = list_values([settings.shares, settings.target_key_shares, settings.target_token, nested])
-    secrets += list_values(
-        [settings.pki_token, *(settings.typed.get(name) or "" for name in (PKI_TOKEN, TARGET_TOKEN))]
-    )
-    secrets += list_values([settings.typed_token or "", settings.typed_login or ""])
+    typed_tokens = [settings.typed.get(name) or "" for name in (LOGIN, PKI_TOKEN, PROMOTER, TARGET_TOKEN)]
+    secrets += list_values([settings.pki_token, *typed_tokens])
     secrets += list_values([*map(clean_secret, secrets)])
     masked = mask_values(_make_redactor(settings).text(message), [*secrets, *map(escape_message, secrets)])
     return escape_message(masked)

@@ -28,7 +28,7 @@ from ...vault.route import Route
 from .context import make_connection
 from .journal import Journal
 from .operations import get_host
-from .run import Operation, Request
+from .run import Operation
 from .settings import Host, Settings
 
 _DEFAULT_PORT = 8200
@@ -82,13 +82,13 @@ def list_hosts_to_ask(settings: Settings) -> list[str]:
     return [host.name for host in settings.hosts if not host.url]
 
 
-def request_reports(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> Request:
-    """Return the request for the answers that `complete_hosts` needs. It comes before the run has a journal."""
+def request_reports(hosts: Sequence[str], hostvars: Mapping[str, Any]) -> list[Operation]:
+    """Return the operations whose answers `complete_hosts` needs."""
     operations = []
     for host in hosts:
         options = {"service": hostvars[host].get("vault_recovery_service")}
         operations.append(Operation(host=host, name="discover", options=options, settings={}, request=""))
-    return Request(step="", task="on_hosts", title="Read the address of each server", operations=operations)
+    return operations
 
 
 def complete_hosts(

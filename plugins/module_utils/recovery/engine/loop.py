@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run a procedure: decide the next step, perform it, and write the journal.
 
-A step that needs a host or the operator becomes a request. The playbook performs it, and calls `advance` again.
+A step asks the operator itself. Work on the hosts becomes a request. The playbook performs it, and calls again.
 Resuming is not a special case: each run starts at the first step, with the facts of the runs before it.
 """
 
@@ -11,16 +11,18 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Mapping, Sequence
+from itertools import takewhile
 from typing import Any
 
 from ...base.errors import CustodesError, FileError, RecoveryError
 from ...base.files import explain
 from .context import Context
-from .run import Request
-from .step import BaseStep, Interview, OnHosts, Procedure, Prompt, Tasks
+from .run import Operation, Request
+from .step import BaseStep, Interview, OnHosts, Procedure
 
 Answers = Sequence[Mapping[str, Any]]
 
+_LAST_NUMBER = 7
 _CHANGING_NUMBERS = (3, 4, 5)
 """The playbook's steps that change nodes."""
 
@@ -35,25 +37,25 @@ def advance(procedure: Procedure, context: Context, through: int, answers: Answe
         The result of the action vault_recovery_step. A failed step is a result, too.
 
     Raises:
-        FileError: the journal cannot be written, or ansible-playbook has ended.
+        CustodesError: the run cannot open or write its journal, or ansible-playbook has ended.
     """
-    run = context.run
     changed = False
     with context.cleanup:
         while not context.has_ended:
-            step = procedure.find(run.request["step"]) if run.request else procedure.decide(context)
+            request = context.run.request
+            step = procedure.find(request["step"]) if request else procedure.decide(context)
             if step is None:
                 break
             try:
                 if not _is_ready(context, step, answers, through):
                     break
                 step.perform(context)
-                run.done.append(step.code)
+                context.run.done.append(step.code)
                 changed = changed or step.number in _CHANGING_NUMBERS
             except (CustodesError, OSError) as error:
                 _note_failure(procedure, context, step, error)
-            run.step = step.code
-            run.request = None
+            context.run.step = step.code
+            context.run.request = None
             if not context.outcome.get("ended"):
                 context.save()
     return {**_describe(procedure, context, through), "changed": changed}
@@ -62,73 +64,73 @@ def advance(procedure: Procedure, context: Context, through: int, answers: Answe
 def _is_ready(context: Context, step: BaseStep, answers: Answers, through: int) -> bool:
     """Return whether the step can run now. If it needs the playbook first, save its request."""
     context.answers = []
-    if context.run.request:
-        return _take_answers(context, step, context.run.request, answers)
-    request = _make_request(context, step)
-    if request is None:
-        return step.number <= through
-    context.run.request = request
-    context.save()
-    return False
-
-
-def _take_answers(context: Context, step: BaseStep, request: Request, answers: Answers) -> bool:
-    """Return whether the playbook has answered the whole request."""
-    if isinstance(step.need, Prompt):
-        return step.need.get_answer(context.settings) is not None
+    if request := context.run.request:
+        return _take_answers(context, request, answers)
+    if isinstance(step.need, OnHosts) and _request_operations(context, step, step.need):
+        return False
+    if step.number > through:
+        return False
     if isinstance(step.need, Interview):
-        return all(question["name"] in context.settings.typed for question in request["input"]["questions"])
-    if isinstance(step.need, Tasks):
-        return step.need.have_run(context.settings)
-    request_id = request["operations"][0]["request"]
-    context.answers = [dict(one) for one in answers if one["item"]["request"] == request_id]
-    # The hosts answer simultaneously. The steps get the answers in the order of the request.
-    positions = {(one["host"], one["name"]): number for number, one in enumerate(request["operations"])}
-    context.answers.sort(key=lambda one: positions.get((one["item"]["host"], one["item"]["name"]), 0))
-    return len(context.answers) == len(request["operations"])
+        context.ask(step.need.ask(context))
+    if step.need is None and step.title:
+        context.terminal.begin_step(_number_title(context, step))
+    return True
 
 
-def _make_request(context: Context, step: BaseStep) -> Request | None:
-    need = step.need
-    if need is None:
-        return None
-    if isinstance(need, Prompt):
-        return _request_prompt(context, step, need.task or step.code)
-    if isinstance(need, Interview):
-        questions = need.ask(context)
-        return _request_tasks(step, "interview", {"questions": questions}) if questions else None
-    if isinstance(need, Tasks):
-        return _request_tasks(step, step.code, need.prepare(context))
-    return _request_operations(context, step, need)
+def _number_title(context: Context, step: BaseStep) -> str:
+    """A failover borrows the first steps of a restore, but the count must not go back."""
+    context.run.number = max(context.run.number, step.number)
+    return f"[{context.run.number}/{_LAST_NUMBER}] {step.title}"
 
 
-def _request_prompt(context: Context, step: BaseStep, task: str) -> Request | None:
-    if task in context.run.answered:
-        return None
-    context.run.answered.append(task)
-    return _request_tasks(step, task, {})
-
-
-def _request_tasks(step: BaseStep, task: str, values: dict[str, Any]) -> Request:
-    return Request(step=step.code, task=task, title="", operations=[], input=values)
-
-
-def _request_operations(context: Context, step: BaseStep, need: OnHosts) -> Request | None:
+def _request_operations(context: Context, step: BaseStep, need: OnHosts) -> bool:
+    """Save the request of a step. Return False if no host has work."""
     if need.intend:
         need.intend(context)
     operations = need.ask(context)
     if not operations:
-        return None
+        return False
+    context.terminal.begin_request(_number_title(context, step))
+    _save_request(context, Request(step=step.code, task=need.task, title=need.title, operations=[]), operations)
+    return True
+
+
+def _save_request(context: Context, request: Request, operations: list[Operation]) -> None:
+    """A node that starts while another one still runs loses its Raft connection, so the starts get their own turn."""
+    before_start = list(takewhile(lambda operation: operation["name"] != "start", operations))
+    due = before_start or operations
     # The ID distinguishes the answers from those to the previous request, which the playbook still has.
     request_id = secrets.token_hex(4)
-    for operation in operations:
+    for operation in due:
         operation["request"] = request_id
-    return Request(step=step.code, task=need.task, title=need.title, operations=operations)
+    context.run.request = {**request, "operations": due}
+    context.run.later = operations[len(due) :]
+    context.save()
+
+
+def _take_answers(context: Context, request: Request, answers: Answers) -> bool:
+    """Return whether the hosts have answered all operations of the step."""
+    run, operations = context.run, request["operations"]
+    own = [dict(one) for one in answers if one["item"]["request"] == operations[0]["request"]]
+    if len(own) != len(operations):
+        return False
+    # The hosts answer simultaneously. The steps get the answers in the order of the request.
+    positions = {(one["host"], one["name"]): number for number, one in enumerate(operations)}
+    own.sort(key=lambda one: positions.get((one["item"]["host"], one["item"]["name"]), 0))
+    if run.later:
+        run.answers = own
+        _save_request(context, request, run.later)
+        return False
+    context.answers = run.answers + own
+    run.answers = []
+    return True
 
 
 def _note_failure(procedure: Procedure, context: Context, step: BaseStep, error: CustodesError | OSError) -> None:
     if isinstance(error, OSError):
         error = FileError(f"Cannot use {error.filename or 'a file'}: {explain(error)}.")
+    if not context.run.is_open:
+        raise error
     if first := context.run.failure:
         raise RecoveryError(f"{first.message} Then the report failed, too: {error}") from error
     failure = context.run.failure = procedure.explain(context, step, error)
@@ -138,7 +140,12 @@ def _note_failure(procedure: Procedure, context: Context, step: BaseStep, error:
 
 def _describe(procedure: Procedure, context: Context, through: int) -> dict[str, Any]:
     run = context.run
-    result = {"ended": False, "unlock": _list_hosts_to_unlock(context), "lock_id": run.holder["id"], **context.outcome}
+    result: dict[str, Any] = {
+        "ended": False,
+        "unlock": _list_hosts_to_unlock(context),
+        "lock_id": run.holder.get("id", ""),
+    }
+    result |= context.outcome
     if result.get("failed"):
         return result
     request = None if context.has_ended else run.request
@@ -151,8 +158,8 @@ def _describe(procedure: Procedure, context: Context, through: int) -> dict[str,
         "action": run.action,
         "key_threshold": run.key_threshold,
     }
-    # Check mode writes no file, so the result carries the journal.
-    if run.check_mode and not context.has_ended:
+    # Without a file, the result carries the journal.
+    if not context.journal.writes and not context.has_ended:
         result["journal"] = context.journal.dump()
     return result
 

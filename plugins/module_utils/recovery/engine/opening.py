@@ -18,6 +18,7 @@ from ...base.errors import RecoveryError
 from ...base.service_paths import make_work_directory
 from ...catalog.sources import settle_namesake
 from ...vault.addresses import spelled_as
+from ...vault.route import Route
 from ...vault.sites import PLAYBOOKS
 from ...vault.statefulset import open_statefulset
 from .context import Context, Terminal
@@ -34,6 +35,13 @@ class Opened(NamedTuple):
     was_old: bool
     holder: dict[str, Any]
     lock: dict[str, Any] | None
+
+
+def prepare(settings: Settings, terminal: Terminal, check_mode: bool = False) -> Context:
+    """Return a run that does not know its nodes yet. They decide which journal it continues, so it writes no file."""
+    journal = Journal(Path(settings.directory), {}, writes=False)
+    journal.put(Run(nodes=[], hosts={}, holder={}, check_mode=check_mode))
+    return Context(settings, journal, terminal)
 
 
 def start(
@@ -81,6 +89,7 @@ def start(
         host_settings={host.name: {"unit": host.unit} for host in settings.hosts if host.unit},
     )
     opened.journal.put(run)
+    _assign_routes(run)
     context = Context(settings, opened.journal, terminal)
     context.use_facts()
     context.save({"nodes": nodes})
@@ -105,13 +114,20 @@ def resume(settings: Settings, terminal: Terminal, previous: Mapping[str, Any]) 
             "Cannot continue the recovery: this run has not started it, because steps were skipped (--tags, "
             "--skip-tags, --start-at-task). Nothing was changed. Run the playbook again without these options."
         )
-    # Only the first call of a run asks the hosts for their addresses.
+    _assign_routes(journal.run)
+    # Only the first steps of a run ask the hosts for their addresses.
     urls = {name: url for url, name in journal.run.hosts.items()}
     hosts = [host._replace(url=host.url or urls.get(host.name, "")) for host in settings.hosts]
     context = Context(replace(settings, hosts=hosts), journal, terminal)
-    context.use_facts()
-    context.use_manifest()
+    if journal.run.is_open:
+        context.use_facts()
+        context.use_manifest()
     return context
+
+
+def _assign_routes(run: Run) -> None:
+    for url, host in run.hosts.items():
+        Route.detour.assign(url, host)
 
 
 def open_journal(directory: Path, nodes: Sequence[str], now: datetime, lock_id: str, *, writes: bool) -> Opened:

@@ -21,8 +21,15 @@ class Operation(TypedDict):
     request: str
 
 
-class Question(TypedDict):
-    """A question of an `Interview`. If it has `choices`, the answer is one of them."""
+class _OptionalQuestion(TypedDict, total=False):
+    key_threshold: int
+
+
+class Question(_OptionalQuestion):
+    """A question of an `Interview`.
+
+    If it has `choices`, the answer is one of them. With `key_threshold`, it collects that number of key shares.
+    """
 
     name: str
     text: str
@@ -30,12 +37,8 @@ class Question(TypedDict):
     choices: list[str]
 
 
-class _OptionalRequest(TypedDict, total=False):
-    input: dict[str, Any]
-
-
-class Request(_OptionalRequest):
-    """A step that needs hosts or the operator. `task` is the role's task file that performs it, and reads `input`."""
+class Request(TypedDict):
+    """The work on the hosts that a step needs. `task` is the role's task file that performs it."""
 
     step: str
     task: str
@@ -76,7 +79,8 @@ class Run(Stored):
         lock: the lock of the recovery directory. None in check mode.
         step, done: the code of the last finished step, and the codes of all of them.
         request: the step that is waiting for the playbook.
-        answered: the task of each prompt that this run has shown. No prompt is shown twice.
+        later, answers: the operations of that step that must wait for the request, and the answers so far.
+        number: the highest of the seven steps that the operator has seen.
         is_takeover: the operator's answer. See `Context.takes_over`.
         locks: the last results of `lock_node` or `lock_pods`, each with its host or pod in ``item``.
         locked_hosts: the hosts that the playbook has to unlock.
@@ -96,7 +100,9 @@ class Run(Stored):
     step: str = "start"
     done: list[str] = field(default_factory=list)
     request: Request | None = None
-    answered: list[str] = field(default_factory=list)
+    later: list[Operation] = field(default_factory=list)
+    answers: list[dict[str, Any]] = field(default_factory=list)
+    number: int = 0
     is_takeover: bool | None = None
     failure: Failure | None = None
     locks: list[dict[str, Any]] = field(default_factory=list)
@@ -107,6 +113,11 @@ class Run(Stored):
     action: str | None = None
     seal_type: str | None = None
     key_threshold: int = 0
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the run knows its nodes, and has the journal of its recovery."""
+        return bool(self.holder)
 
     @property
     def is_shamir(self) -> bool:

@@ -27,6 +27,9 @@ AUTH_OPTIONS = (
     *("aws_secret_key", "aws_security_token", "aws_iam_server_id", "region", "namespace"),
 )
 
+# The names of answers in `Settings.typed`.
+AGE_KEY, KEY_SHARES, LOGIN, PROMOTER = "age_key", "key_shares", "login", "promoter"
+CONFIRMATION, LEASES, TAKEOVER_KEYS = "confirmation", "leases", "takeover_keys"
 TARGET_TOKEN = "target_token"  # noqa: S105 - the name of a question
 PKI_TOKEN = "signer"  # noqa: S105 - the name of a question
 
@@ -66,11 +69,9 @@ class Settings:
         lock_id: ID of the locks on the nodes. By default, the journal has it.
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
         binary: the variable vault_binary.
-        has_takeover_keys, takeover_result: what the task files of a takeover have registered.
         inventories, is_in_kit: how ansible-playbook was called, for a command that addresses the same nodes.
         variable_warnings: those of the playbook's first task, which the result repeats.
         typed: the answer to each `Question` by its name, which is None without a terminal.
-        typed_confirmation and the other ``typed_`` options: the answers to the prompts. None until the prompt.
     """
 
     directory: str
@@ -134,18 +135,10 @@ class Settings:
     replace_confirm: list[str] = field(default_factory=list)
     lock_id: str = ""
     ask_token: bool = False
-    has_takeover_keys: bool = False
-    takeover_result: dict[str, Any] = field(default_factory=dict)
     inventories: list[str] = field(default_factory=list)
     is_in_kit: bool = False
     variable_warnings: list[str] = field(default_factory=list)
     typed: dict[str, Any] = field(default_factory=dict)
-    typed_confirmation: str | None = None
-    typed_token: str | None = None
-    typed_login: str | None = None
-    typed_lease_answer: str | None = None
-    typed_key_shares: str | None = None
-    typed_age_identity: str | None = None
     versions: dict[str, str] = field(default_factory=dict)
 
     @property
@@ -176,13 +169,13 @@ class Settings:
 
     def add_age_key(self, store: dict[str, Any]) -> dict[str, Any]:
         """Return a store. If it is encrypted and has no private key of its own, it gets the common one."""
-        identity = self.age_identity or self.typed_age_identity
+        identity = self.age_identity or self.typed.get(AGE_KEY)
         return {**store, "age_identity": identity} if identity and needs_age_key(store) else store
 
     @property
     def shares(self) -> list[str]:
         """The distinct key shares of the source cluster, from the variable or from the prompt."""
-        return drop_repeated(self.key_shares or find_key_shares(self.typed_key_shares))
+        return drop_repeated(self.key_shares or find_key_shares(self.typed.get(KEY_SHARES)))
 
     @property
     def target_shares(self) -> list[str]:
@@ -199,7 +192,7 @@ class Settings:
         """The login to the restored cluster, from the variable or from the prompt."""
         if self.has_auth:
             return self.auth
-        token = (self.typed_login or "").strip()
+        token = (self.typed.get(LOGIN) or "").strip()
         return {"auth_method": "token", "token": token} if token else {}
 
     @property
@@ -290,7 +283,7 @@ class Settings:
         elif self.key_shares:
             problem = describe_invalid(self.key_shares, "vault_recovery_key_shares")
         else:
-            problem = describe_invalid(find_key_shares(self.typed_key_shares), "the answer to the prompt")
+            problem = describe_invalid(find_key_shares(self.typed.get(KEY_SHARES)), "the answer to the prompt")
         if problem:
             raise RecoveryError(f"Cannot use the key shares. {problem} Then run the playbook again.")
 

@@ -8,12 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass
 from enum import Enum
-from typing import Any, NamedTuple, TypeVar
+from typing import NamedTuple, TypeVar
 
 from ...base.errors import CustodesError
 from .context import Context
 from .run import Failure, Operation, Question
-from .settings import Settings
 
 
 class OnHosts(NamedTuple):
@@ -32,24 +31,10 @@ class OnHosts(NamedTuple):
     task: str = "on_hosts"
 
 
-class Prompt(NamedTuple):
-    """A question to the operator. By default, the role's task file has the code of the step as its name."""
-
-    get_answer: Callable[[Settings], str | None]
-    task: str = ""
-
-
 class Interview(NamedTuple):
-    """Questions that depend on the run. `Settings.typed` gets the answers. Without any, the step goes on at once."""
+    """Questions to the operator. `Settings.typed` gets the answers. A run asks no question twice."""
 
     ask: Callable[[Context], list[Question]]
-
-
-class Tasks(NamedTuple):
-    """The role's task file with the code of the step as its name. `prepare` returns its input."""
-
-    prepare: Callable[[Context], dict[str, Any]]
-    have_run: Callable[[Settings], bool]
 
 
 @dataclass(frozen=True, eq=False)
@@ -58,12 +43,14 @@ class Work:
 
     Attributes:
         number: which of the seven steps of the playbook it belongs to, or 0 after a failure.
-        perform: runs on the controller, after the playbook has met the need. `Context.answers` has the results.
+        perform: runs on the controller, when the need is met. `Context.answers` has the results of the hosts.
+        title: what the operator sees during a step that can take long. Work on the hosts has its own title.
     """
 
     number: int
     perform: Callable[[Context], None] | None = None
-    need: OnHosts | Prompt | Interview | Tasks | None = None
+    need: OnHosts | Interview | None = None
+    title: str = ""
 
 
 class BaseStep(Enum):
@@ -72,6 +59,7 @@ class BaseStep(Enum):
     def __init__(self, work: Work) -> None:
         self.number = work.number
         self.need = work.need
+        self.title = work.need.title if isinstance(work.need, OnHosts) else work.title
 
     @property
     def code(self) -> str:

@@ -20,6 +20,7 @@ from ..engine.context import Context
 from ..engine.facts import Failover
 from ..engine.operations import get_host, make_timestamp, read_ca
 from ..engine.run import Operation
+from ..engine.settings import CONFIRMATION
 from ..report.summary import describe_age
 from . import leader_checks
 from .cases import AlreadyActive, MoveVotes, Promote, promotes_copy, takes_last_snapshot
@@ -164,7 +165,7 @@ def confirm(context: Context) -> None:
 def _check_answers(context: Context) -> None:
     settings = context.settings
     expected = f"site-{settings.failover_to}"
-    answer = settings.failover_confirm or settings.typed_confirmation or ""
+    answer = settings.failover_confirm or settings.typed.get(CONFIRMATION) or ""
     if answer.strip().lower() != expected:
         raise RecoveryError(
             f"Cannot continue without a confirmation. Type {expected}, or set vault_failover_confirm to it."

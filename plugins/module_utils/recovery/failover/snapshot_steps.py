@@ -25,7 +25,7 @@ from ..engine.facts import NEW_NODES
 from ..engine.journal import INIT_FILE
 from ..engine.operations import list_problems, make_timestamp, read_ca
 from ..engine.run import Operation
-from ..engine.settings import Settings, needs_age_key
+from ..engine.settings import AGE_KEY, Settings, needs_age_key
 from ..restore import preflight_steps as restore_preflight
 from ..restore.observation import archive_keys
 from ..restore.progress import RestoreRun
@@ -84,7 +84,7 @@ def _is_store_optional(context: Context) -> bool:
 
 def _get_age_identity(settings: Settings) -> str:
     """Return the private key for an encrypted staged snapshot, or ""."""
-    identities = [settings.age_identity, settings.typed_age_identity]
+    identities = [settings.age_identity, settings.typed.get(AGE_KEY)]
     identities += [store.get("age_identity") for store in settings.stores]
     return next(filter(None, identities), "")
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 
 from ..common import canary_steps, end_steps, prompts
-from ..engine.step import BaseStep, Prompt, Work
+from ..engine.step import BaseStep, Work
 from ..restore import newer_state, verify_steps
 from . import closing_steps, fence_steps, preflight_steps, snapshot_steps, vote_steps
 from .site_requests import on_sites, require
@@ -25,7 +25,7 @@ class Step(BaseStep):
         1, require("let the clients back in"), on_sites("Let the clients back in", preflight_steps.request_unblock)
     )
     PLAN_SITES = Work(2, preflight_steps.plan)
-    ASK_CONFIRMATION = Work(2, need=Prompt(lambda settings: settings.typed_confirmation))
+    ASK_CONFIRMATION = Work(2, need=prompts.CONFIRMATION)
     ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
     INSPECT_SITES_AGAIN = Work(
         2, preflight_steps.note_inspection, on_sites("Inspect both sites again", preflight_steps.request_inspection)
@@ -58,12 +58,12 @@ class Step(BaseStep):
         require("empty the other nodes, so that they can join"),
         on_sites("Set the copies of the other nodes aside", vote_steps.request_empty_followers),
     )
-    JOIN_TARGET = Work(4, vote_steps.join_target)
-    MOVE_VOTES = Work(4, vote_steps.move_votes)
+    JOIN_TARGET = Work(4, vote_steps.join_target, title="Unseal and join the nodes")
+    MOVE_VOTES = Work(4, vote_steps.move_votes, title="Move the votes")
 
     # The snapshot of Vault. The restore's own steps follow CHOOSE.
     ASK_AGE_KEY = Work(1, need=prompts.AGE_KEY)
-    CHOOSE = Work(1, snapshot_steps.choose)
+    CHOOSE = Work(1, snapshot_steps.choose, title="Choose the snapshot")
     ASK_STATE = Work(1, partial(newer_state.apply_answer, snapshot_steps.choose), newer_state.QUESTION)
     BLOCK_CLIENTS = Work(
         3,
@@ -84,13 +84,13 @@ class Step(BaseStep):
     )
 
     # The proof.
-    READ_AGAIN = Work(6, verify_steps.read_again)
+    READ_AGAIN = Work(6, verify_steps.read_again, title="Read the canaries")
     ISSUE_CREDENTIALS = Work(6, canary_steps.issue_credentials)
     POSTCHECK = Work(6, canary_steps.postcheck)
-    WAIT_REDUNDANT = Work(6, verify_steps.wait_redundant)
+    WAIT_REDUNDANT = Work(6, verify_steps.wait_redundant, title="Wait until the cluster is fault-tolerant")
 
     # The end.
-    RUN_COMMAND = Work(7, closing_steps.run_command)
+    RUN_COMMAND = Work(7, closing_steps.run_command, title="Run vault_failover_command, if it is set")
     MARK_SITES = Work(
         7,
         closing_steps.note_mark,
@@ -98,5 +98,5 @@ class Step(BaseStep):
     )
     CONCLUDE = Work(7, closing_steps.conclude)
     UNLOCK_SITES = Work(7, closing_steps.note_unlock, on_sites("Unlock the hosts", closing_steps.request_unlock))
-    FINISH = Work(7, end_steps.finish)
+    FINISH = Work(7, end_steps.finish, title="Write the recovery record")
     DISCARD = Work(2, end_steps.discard)

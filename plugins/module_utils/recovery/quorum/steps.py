@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from ..common import backup_steps, canary_steps, end_steps, prompts
-from ..engine.step import BaseStep, OnHosts, Prompt, Work
+from ..engine.step import BaseStep, OnHosts, Work
 from . import preflight_steps, rebuild_steps, vote_steps
 from .rebuild_steps import require
 
@@ -27,8 +27,8 @@ class Step(BaseStep):
 
     READ_DATA = Work(1, preflight_steps.note_data, OnHosts("Read the Raft data", preflight_steps.request_data))
 
-    PLAN_QUORUM = Work(2, preflight_steps.plan)
-    ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
+    PLAN_QUORUM = Work(2, preflight_steps.plan, title="Check that the quorum is lost")
+    ASK_KEY_SHARES = Work(2, need=prompts.OWN_SHARES)
     COUNT_KEY_SHARES = Work(2, preflight_steps.count_key_shares)
     LOCK_HOSTS = Work(2, preflight_steps.note_locks, OnHosts("Lock the nodes", preflight_steps.request_locks))
     LOCK = Work(2, preflight_steps.lock)
@@ -54,9 +54,9 @@ class Step(BaseStep):
     START_SURVIVORS = Work(
         4, rebuild_steps.note_survivors, OnHosts("Start the survivors", rebuild_steps.start_survivors)
     )
-    RECOVER_PODS = Work(4, rebuild_steps.recover_pods)
+    RECOVER_PODS = Work(4, rebuild_steps.recover_pods, title="Create a cluster of the survivors")
 
-    WAIT_LEADER = Work(5, rebuild_steps.wait_leader)
+    WAIT_LEADER = Work(5, rebuild_steps.wait_leader, title="Wait for a leader")
     START_LOST = Work(
         5,
         rebuild_steps.note_lost,
@@ -67,17 +67,17 @@ class Step(BaseStep):
         rebuild_steps.refuse_stray,
         OnHosts("Stop the node that does not use the empty directory", rebuild_steps.stop_stray),
     )
-    JOIN = Work(5, rebuild_steps.join)
+    JOIN = Work(5, rebuild_steps.join, title="Unseal and join the nodes")
 
     JOIN_AGAIN = Work(6, rebuild_steps.join_again)
-    READ_AGAIN = Work(6, canary_steps.read_canaries)
+    READ_AGAIN = Work(6, canary_steps.read_canaries, title="Read the canaries")
     ISSUE_CREDENTIALS = Work(6, canary_steps.issue_credentials)
     PROMOTE = Work(6, vote_steps.promote)
-    ASK_TOKEN = Work(6, need=Prompt(lambda settings: settings.typed_token))
+    ASK_TOKEN = Work(6, need=prompts.PROMOTER)
     PROMOTE_WITH_TOKEN = Work(6, vote_steps.promote_with_token)
     POSTCHECK = Work(6, canary_steps.postcheck)
     CHECK_BACKUPS = Work(6, backup_steps.note_backups, OnHosts("Check the backup agents", backup_steps.request_check))
-    WAIT_REDUNDANT = Work(6, vote_steps.wait_redundant)
+    WAIT_REDUNDANT = Work(6, vote_steps.wait_redundant, title="Wait until the cluster is fault-tolerant")
     NOTE_ABSENT = Work(6, vote_steps.note_absent)
 
-    FINISH = Work(7, end_steps.finish)
+    FINISH = Work(7, end_steps.finish, title="Write the recovery record")

@@ -12,6 +12,7 @@ from ...base.errors import CustodesError
 from ...vault import auth, operator
 from ..common.redundancy_steps import await_voters, record_redundancy
 from ..engine.context import Context
+from ..engine.settings import PROMOTER
 from .progress import QuorumRun
 
 
@@ -35,8 +36,8 @@ def promote(context: Context, login: Mapping[str, Any] | None = None) -> None:
 
 def promote_with_token(context: Context) -> None:
     """Repeat the promotion with the operator's token. Without one, the record has the commands."""
-    if context.settings.typed_token:
-        promote(context, auth.with_token(context.settings.auth, context.settings.typed_token))
+    if token := context.settings.typed.get(PROMOTER):
+        promote(context, auth.with_token(context.settings.auth, token))
 
 
 def wait_redundant(context: Context) -> None:

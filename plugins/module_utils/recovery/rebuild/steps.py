@@ -16,19 +16,19 @@ class Step(BaseStep):
 
     CHECK_KIT = Work(1, kit_steps.check)
     ASK_OLD_KIT = Work(1, kit_steps.check_consent, Interview(kit_steps.list_questions))
-    PREPARE_SERVERS = Work(2, plan_steps.prepare)
+    PREPARE_SERVERS = Work(2, plan_steps.prepare, title="Download the saved programs")
     ASK_FOR_PLAN = Work(2, need=Interview(questions.list_for_plan))
     PLAN_SERVERS = Work(2, plan_steps.plan)
     PLAN_RELEASE = Work(2, namespace_steps.plan)
     ASK_TO_INSTALL = Work(2, namespace_steps.check_consent, Interview(questions.list_for_release))
     ASK_PURPOSE = Work(2, plan_steps.note_purpose, Interview(questions.list_for_purpose))
-    ASK_TAKEOVER_KEYS = Work(2, need=takeover_steps.KEYS)
+    ASK_TAKEOVER_KEYS = Work(2, takeover_steps.ask_keys)
     ASK_SERVER_SECRETS = Work(2, plan_steps.check_secrets, Interview(questions.list_for_secrets))
-    ASK_SHARES_EARLY = Work(2, need=prompts.KEY_SHARES._replace(task="ask_key_shares"))
-    COMBINE_EARLY = Work(2, escrow_steps.combine)
-    DROP_LEASES_EARLY = Work(2, lease_steps.drop)
+    ASK_SHARES_EARLY = Work(2, need=prompts.KEY_SHARES)
+    COMBINE_EARLY = Work(2, escrow_steps.combine, title="Combine the snapshot with the escrow")
+    DROP_LEASES_EARLY = Work(2, lease_steps.drop, title="Leave out the leases")
     CHECK_RISKS_EARLY = Work(2, plan_steps.check_risks)
-    ASK_LEASES_EARLY = Work(2, preflight_steps.check_lease_answer, prompts.LEASES._replace(task="ask_leases"))
+    ASK_LEASES_EARLY = Work(2, preflight_steps.check_lease_answer, prompts.LEASES)
     END_WITH_PLAN = Work(2, end_steps.discard)
 
     INSTALL_SERVERS = Work(
@@ -37,8 +37,8 @@ class Step(BaseStep):
         OnHosts("Install the servers", host_steps.request_install, host_steps.intend_install),
     )
     START_SERVERS = Work(2, host_steps.note_start, OnHosts("Start the new servers", host_steps.request_start))
-    INSTALL_RELEASE = Work(2, namespace_steps.install)
-    AWAIT_PODS = Work(2, namespace_steps.await_pods)
+    INSTALL_RELEASE = Work(2, namespace_steps.install, title="Install the Helm release")
+    AWAIT_PODS = Work(2, namespace_steps.await_pods, title="Wait for the pods")
 
     SIGN_CERTIFICATES = Work(6, certificate_steps.sign)
     REPLACE_CERTIFICATES = Work(
@@ -46,5 +46,5 @@ class Step(BaseStep):
         certificate_steps.note_replacement,
         OnHosts("Load the certificates of the cluster's PKI", certificate_steps.request_replacement),
     )
-    TAKE_OVER = Work(6, takeover_steps.note_takeover, takeover_steps.TASKS)
+    TAKE_OVER = Work(6, takeover_steps.note_takeover, takeover_steps.AFTER_RESTORE)
     LEAVE_NOTE = Work(6, need=OnHosts("Note the restore for later agents", succession.request_backups))

@@ -23,7 +23,7 @@ from ...pki.node_names import is_address
 from ...vault.route import Route
 from ..engine.journal import Journal
 from ..engine.operations import get_host, list_problems
-from ..engine.run import Operation, Request
+from ..engine.run import Operation
 from ..engine.settings import Host, Settings
 from .progress import RebuildRun, Report
 from .rewrite import HostPlan, NewHost, find_shared_name, list_old_urls, listens_everywhere, plan_hosts
@@ -48,8 +48,10 @@ def may_be_blank(settings: Settings) -> bool:
     return not all(response["reachable"] for response in query_nodes(urls, None, PROBE_SECONDS))
 
 
-def request_survey(settings: Settings, servers: Mapping[str, SavedServer], hostvars: Mapping[str, Any]) -> Request:
-    """Return the request for the answers that `accept_hosts` needs. Raises CustodesError."""
+def request_survey(
+    settings: Settings, servers: Mapping[str, SavedServer], hostvars: Mapping[str, Any]
+) -> list[Operation]:
+    """Return the operations whose answers `accept_hosts` needs. Raises CustodesError."""
     previous = Journal.load(Path(settings.directory))
     names = {host.name: _list_names(host, hostvars) for host in settings.hosts}
     common = {
@@ -63,7 +65,7 @@ def request_survey(settings: Settings, servers: Mapping[str, SavedServer], hostv
     for host, own in names.items():
         options = {**common, "certificate_names": list(filter(None, [*own, settings.tls_server_name]))}
         operations.append(Operation(host=host, name="rebuild", options=options, settings={}, request=""))
-    return Request(step="", task="on_hosts", title="Look for a server", operations=operations)
+    return operations
 
 
 def finds_blank_host(answers: Answers) -> bool:

@@ -5,14 +5,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 from ..common.backup_steps import PROTECT
 from ..engine.context import Context
 from ..engine.facts import Backups
-from ..engine.step import Tasks
+from ..engine.operations import on_hosts
+from ..engine.run import Operation
+from ..engine.settings import TAKEOVER_KEYS
+from ..engine.step import OnHosts
 from ..restore.succession import describe_restore
 from .progress import RebuildRun
+
+
+def ask_keys(context: Context) -> None:
+    """Get the secrets of the takeover before the first change."""
+    context.keep_answer(TAKEOVER_KEYS, context.inventory.ask_takeover_keys())
 
 
 def describe_takeover(context: Context) -> dict[str, Any]:
@@ -42,7 +51,7 @@ def describe_nodes(context: Context) -> dict[str, Any]:
 
 def note_takeover(context: Context) -> None:
     """Record whether the backups run. The data is readable, so a problem does not fail the recovery."""
-    result = context.settings.takeover_result
+    (result,) = context.answers
     sentences = [f"The store has the new snapshot {result['snapshot']}."] if result["snapshot"] else []
     if result["problem"]:
         sentences += [result["problem"], f"To finish the takeover, run {PROTECT}."]
@@ -57,5 +66,12 @@ def note_takeover(context: Context) -> None:
     )
 
 
-KEYS = Tasks(lambda _context: {}, lambda settings: settings.has_takeover_keys)
-TASKS = Tasks(describe_takeover, lambda settings: bool(settings.takeover_result))
+def _on_hosts(describe: Callable[[Context], dict[str, Any]]) -> OnHosts:
+    def request(context: Context) -> list[Operation]:
+        return on_hosts(context, ["localhost"], "take_over", **describe(context))
+
+    return OnHosts("Start the backups, and update the kit", request, task="take_over")
+
+
+AFTER_RESTORE = _on_hosts(describe_takeover)
+AFTER_REPLACEMENT = _on_hosts(describe_nodes)

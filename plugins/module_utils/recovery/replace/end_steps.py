@@ -17,7 +17,7 @@ from .progress import ReplaceRun
 
 def finish(context: Context) -> None:
     """Show the result. A voter without an agent is a failure, because the backups stop when it becomes the leader."""
-    progress, takeover = context.journal.get(ReplaceRun), context.settings.takeover_result
+    progress, takeover = context.journal.get(ReplaceRun), context.journal.get(ReplaceRun).takeover
     if takeover["problem"]:
         raise RecoveryError(f"{progress.host} is a voter, but its agent or the kit is not ready. {takeover['problem']}")
     todo = [*context.journal.get(RebuildRun).plans[progress.host]["todo"], *takeover["notes"]]

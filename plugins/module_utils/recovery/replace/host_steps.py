@@ -45,3 +45,8 @@ def note_install(context: Context) -> None:
     if report["ca"]:
         # vault_server_ca_cert can add a root.
         certificate_steps.trust(context, trusted)
+
+
+def note_takeover(context: Context) -> None:
+    """Keep the result for the last step."""
+    (context.journal.get(ReplaceRun).takeover,) = context.answers

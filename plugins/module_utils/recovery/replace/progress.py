@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import Any
 
 from ..engine.stored import Stored
 
@@ -22,6 +23,7 @@ class ReplaceRun(Stored):
         lost: the Raft address of each peer that this run removes, by its ID.
         blocking: those of `lost` that have the ID or the address of the new node.
         signs_of_life: for each of `lost`, the plan's sentence on whether it still responds.
+        takeover: the result of playbooks/tasks/take_over.yml.
     """
 
     host: str = ""
@@ -33,3 +35,4 @@ class ReplaceRun(Stored):
     lost: dict[str, str] = field(default_factory=dict)
     blocking: list[str] = field(default_factory=list)
     signs_of_life: dict[str, str] = field(default_factory=dict)
+    takeover: dict[str, Any] = field(default_factory=dict)

@@ -15,7 +15,7 @@ from ...node.blank_host import HostState, Survey
 from ..engine import discovery
 from ..engine.loop import Answers
 from ..engine.operations import get_host, list_problems
-from ..engine.run import Request
+from ..engine.run import Operation
 from ..engine.settings import Settings
 from ..rebuild import survey
 from ..rebuild.progress import RebuildRun
@@ -35,8 +35,8 @@ class Kit(NamedTuple):
     has_second_site: bool
 
 
-def request_survey(settings: Settings, kit: Kit, rebuild: RebuildRun, hostvars: Mapping[str, Any]) -> Request:
-    """Return the request for the answers that `accept_hosts` needs. Raises CustodesError."""
+def request_survey(settings: Settings, kit: Kit, rebuild: RebuildRun, hostvars: Mapping[str, Any]) -> list[Operation]:
+    """Return the operations whose answers `accept_hosts` needs. Raises CustodesError."""
     has_second_site = kit.has_second_site or len(settings.production) > len(settings.hosts)
     if settings.kubernetes or has_second_site:
         raise refuse(f"This playbook covers neither pods nor a cluster with a second site. {_BY_HAND}")
@@ -46,12 +46,12 @@ def request_survey(settings: Settings, kit: Kit, rebuild: RebuildRun, hostvars: 
         raise refuse("Ansible reads the kit's login only for an inventory file in the kit. Move your inventory there.")
     if len(settings.hosts) < 2:
         raise refuse(_INVENTORY)
-    request = survey.request_survey(settings, rebuild.servers, hostvars)
+    operations = survey.request_survey(settings, rebuild.servers, hostvars)
     first, *_others = rebuild.servers.values()
-    for operation in discovery.request_reports([host.name for host in settings.hosts], hostvars)["operations"]:
+    for operation in discovery.request_reports([host.name for host in settings.hosts], hostvars):
         operation["options"]["port"] = rebuild.servers.get(operation["host"], first)["port"]
-        request["operations"].append(operation)
-    return request
+        operations.append(operation)
+    return operations
 
 
 def accept_hosts(

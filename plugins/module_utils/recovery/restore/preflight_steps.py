@@ -38,7 +38,7 @@ from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes, read_ca
 from ..engine.pod_locks import check_pods
 from ..engine.run import Operation, Question
-from ..engine.settings import TARGET_TOKEN
+from ..engine.settings import LEASES, TARGET_TOKEN
 from ..report.record import CHOICE_STEP
 from . import newer_state
 from .host_steps import refuse_without_restart
@@ -331,7 +331,7 @@ def judge_risks(context: Context, risks: Sequence[Risk]) -> None:
 
 def check_lease_answer(context: Context) -> None:
     """Fail unless the operator has accepted the revocations. Without a terminal, the answer is empty."""
-    answer = context.settings.typed_lease_answer or ""
+    answer = context.settings.typed.get(LEASES) or ""
     if answer.strip().lower() != "yes":
         raise RecoveryError(context.journal.get(RestoreRun).lease_refusal)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 
 from ..common import backup_steps, canary_steps, end_steps, prompts
-from ..engine.step import BaseStep, Interview, OnHosts, Prompt, Work
+from ..engine.step import BaseStep, Interview, OnHosts, Work
 from . import (
     data_steps,
     escrow_steps,
@@ -37,7 +37,7 @@ class Step(BaseStep):
     """A step of a restore. No run goes back in this list."""
 
     ASK_AGE_KEY = Work(1, need=prompts.AGE_KEY)
-    CHOOSE = Work(1, preflight_steps.choose)
+    CHOOSE = Work(1, preflight_steps.choose, title="Choose the snapshot")
     ASK_STATE = Work(1, partial(newer_state.apply_answer, preflight_steps.choose), newer_state.QUESTION)
 
     INSPECT = Work(
@@ -58,10 +58,10 @@ class Step(BaseStep):
         OnHosts("Set the data of the interrupted initialization aside", host_steps.request_set_aside_first),
     )
     FIND_ESCROW = Work(2, escrow_steps.find_escrow)
-    ASK_RECOVERY_SHARES = Work(2, need=prompts.KEY_SHARES)
-    COMBINE = Work(2, escrow_steps.combine)
-    DROP_LEASES = Work(2, lease_steps.drop)
-    ASK_LOGIN = Work(2, need=Prompt(lambda settings: settings.typed_login))
+    ASK_RECOVERY_SHARES = Work(2, need=prompts.RECOVERY_SHARES)
+    COMBINE = Work(2, escrow_steps.combine, title="Combine the snapshot with the escrow")
+    DROP_LEASES = Work(2, lease_steps.drop, title="Leave out the leases")
+    ASK_LOGIN = Work(2, need=prompts.LOGIN)
     ASK_TARGET_TOKEN = Work(2, need=Interview(preflight_steps.ask_target_token))
     PLAN = Work(2, preflight_steps.plan)
     ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
@@ -83,25 +83,25 @@ class Step(BaseStep):
         host_steps.note_stop,
         OnHosts("Stop the other nodes, which are empty", host_steps.request_stop, host_steps.intend_stop),
     )
-    INITIALIZE = Work(3, data_steps.initialize)
-    GATHER_PODS = Work(3, pod_steps.join_in_order)
-    SAFETY_SNAPSHOT = Work(3, data_steps.take_safety_snapshot)
+    INITIALIZE = Work(3, data_steps.initialize, title="Initialize a temporary cluster")
+    GATHER_PODS = Work(3, pod_steps.join_in_order, title="Join the pods")
+    SAFETY_SNAPSHOT = Work(3, data_steps.take_safety_snapshot, title="Take a safety snapshot")
 
-    RESTORE = Work(4, data_steps.restore)
+    RESTORE = Work(4, data_steps.restore, title="Restore the snapshot")
 
     STOP_ALL = Work(
         5, host_steps.note_stop_all, OnHosts("Stop the nodes for their restart", host_steps.request_stop_all)
     )
     RESTART = Work(5, host_steps.note_restart, OnHosts("Restart the nodes", host_steps.request_restart))
-    JOIN_PODS = Work(5, pod_steps.join_in_order)
-    JOIN = Work(5, verify_steps.join)
+    JOIN_PODS = Work(5, pod_steps.join_in_order, title="Join the pods")
+    JOIN = Work(5, verify_steps.join, title="Unseal and join the nodes")
 
     READ_JOIN_LOGS = Work(
         6,
         host_steps.note_join_logs,
         OnHosts("Read the logs of the nodes that do not join", host_steps.request_join_logs),
     )
-    READ_CANARIES = Work(6, verify_steps.read_canaries)
+    READ_CANARIES = Work(6, verify_steps.read_canaries, title="Read the canaries")
     REPAIR = Work(
         6, host_steps.note_restart, OnHosts("Restart the nodes to repair one of them", host_steps.request_restart)
     )
@@ -112,6 +112,6 @@ class Step(BaseStep):
     ISSUE_CREDENTIALS = Work(6, canary_steps.issue_credentials)
     POSTCHECK = Work(6, canary_steps.postcheck)
     CHECK_BACKUPS = Work(6, backup_steps.note_backups, OnHosts("Check the backup agents", succession.request_backups))
-    WAIT_REDUNDANT = Work(6, verify_steps.wait_redundant)
+    WAIT_REDUNDANT = Work(6, verify_steps.wait_redundant, title="Wait until the cluster is fault-tolerant")
 
-    FINISH = Work(7, end_steps.finish)
+    FINISH = Work(7, end_steps.finish, title="Write the recovery record")

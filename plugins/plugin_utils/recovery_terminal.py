@@ -1,0 +1,44 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Connect a recovery to the operator's terminal."""
+
+from __future__ import annotations
+
+from functools import cache
+
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.run import Question
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import TaskProgress
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask, collect_shares
+
+
+def open_terminal(progress: TaskProgress) -> Terminal:
+    """Return the terminal for one task."""
+
+    @cache
+    def warn(message: str) -> None:
+        # Since 2.19, Ansible would show a warning only at the end of the task, after the question that it concerns.
+        Display().display(f"[WARNING]: {message}", color="bright purple", stderr=True)
+
+    return Terminal(
+        say=Display().display,
+        warn=warn,
+        highlight=Display().display,
+        is_verbose=bool(Display().verbosity),
+        ask=_ask,
+        begin_step=progress.begin_step,
+        begin_request=progress.begin_next_task,
+    )
+
+
+def _ask(question: Question) -> str | None:
+    if "key_threshold" in question:
+        return collect_shares(lambda text: ask(text, True) or "", question["text"], question["key_threshold"])
+    while (answer := ask(question["text"], question["is_secret"])) is not None:
+        if not question["choices"]:
+            return answer.strip()
+        if answer.strip().lower() in question["choices"]:
+            return answer.strip().lower()
+    return None

@@ -1,0 +1,16 @@
+---
+# The play has localhost first. The procedure's decide.py in plugins/module_utils/recovery has the order of the steps.
+- name: Run a procedure to its end
+  block:
+    - name: Check the settings
+      custodes.security_dr.vault_recovery_step:
+        through: 7
+        options: "{{ __vault_recovery_options }}"
+      run_once: true # noqa: run-once[task]
+      register: vault_recovery_result
+
+    - name: Perform the steps
+      ansible.builtin.import_tasks: again.yml
+  always:
+    - name: Unlock the nodes
+      ansible.builtin.import_tasks: unlock.yml

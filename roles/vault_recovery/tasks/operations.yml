@@ -1,0 +1,19 @@
+---
+# The hosts work simultaneously, and each performs its own operations in their order.
+- name: "On the hosts: {{ vault_recovery_result.request.title | default('skipped', true) }}"
+  custodes.security_dr.vault_recovery_request:
+    name: "{{ item.name }}"
+    options: "{{ item.options }}"
+    host: "{{ __vault_recovery_host | combine(item.settings) }}"
+  delegate_to: "{{ item.host }}"
+  # Without this keyword and the interpreter, the task would inherit those of a play on the controller.
+  connection: ssh
+  become: true
+  # An operation returns its problem. Only an invalid variable fails the task, and that host then has no answer.
+  any_errors_fatal: true
+  vars:
+    ansible_python_interpreter: "{{ hostvars[item.host].ansible_python_interpreter | default('auto_silent') }}"
+  loop: "{{ __vault_recovery_operations }}"
+  loop_control:
+    label: "{{ item.name }}"
+  register: __vault_recovery_performed
