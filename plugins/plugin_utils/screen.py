@@ -25,6 +25,8 @@ OWNER = "CUSTODES_SCREEN_PID"
 STEP, DETAIL = "\x1e", "\x1f"
 """A line that begins with one of these is for the screen. Text from a host never has a control character."""
 _TICK_SECONDS = 0.5
+_OF_PROCEDURE = ("Step ", "On the ", "Continue ", "Give the hosts ")
+"""Such tasks of the roles add nothing to the title of a step."""
 
 
 class Screen:
@@ -48,7 +50,8 @@ class Screen:
         """Show a task. Within a step of a procedure, its name is only a detail."""
         with self._lock:
             if self._progress.is_step:
-                self._progress.detail = self._task = name
+                is_plumbing = name.startswith(_OF_PROCEDURE)
+                self._progress.detail = self._task = "" if is_plumbing else name
             else:
                 self._progress.begin(name, is_step=False)
 

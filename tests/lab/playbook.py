@@ -197,8 +197,6 @@ class Playbook:
             "LANG": "C.UTF-8",
             "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
             "ANSIBLE_HOME": str(self._home / ".ansible"),
-            # Otherwise, Ansible prints the name of a task only at its end, which is too late for `wait_for_task`.
-            "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "true",
             **inherited_env,
             **self.env,
         }

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
+from ..base import activity
 from ..base.errors import Code, FileError, SnapshotCorruptError, SnapshotError, VaultConfigError, VaultError
 from ..base.files import explain, new_file
 from ..base.paths import make_directory
@@ -113,7 +114,7 @@ class Download:
         """Pass each chunk to `write`, and verify the snapshot. Raises SnapshotCorruptError and VaultError."""
         reader, has_ended = SnapshotReader(), False
         try:
-            for chunk in self.chunks:
+            for chunk in activity.count_chunks(self.chunks, 0):
                 reader.feed(chunk)
                 write(chunk)
             has_ended = True

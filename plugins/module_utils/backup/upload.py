@@ -11,6 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from ..base import activity
 from ..base.errors import (
     Code,
     CustodesError,
@@ -254,7 +255,8 @@ def restore(
             check()
         uploader = VaultClient(leader.connection, leader.token, wait_for_retry)
         try:
-            uploader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
+            with activity.transfer(info.size) as file.report:
+                uploader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
         except VaultApiError as error:
             raise explain_refusal(error, before) from error
         except (VaultRateLimitError, VaultPermissionError, VaultAuthError) as error:
@@ -314,6 +316,7 @@ def wait_for_nodes(
     return round(time.monotonic() - start_time, 3), problem
 
 
+@activity.waiting("for the leader to load it. Do not interrupt")
 def _wait_reloaded(
     leader: VaultClient,
     before: NodeHealth,

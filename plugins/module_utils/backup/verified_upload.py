@@ -9,7 +9,7 @@ import gzip
 import hashlib
 import io
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -31,7 +31,7 @@ class VerifiedUpload(io.BufferedReader):
 
     Each block is checked before it is sent. A check at the end would be too late: the server restores an archive as
     soon as the archive ends, even if the request is incomplete. Of a file that is compressed twice, this returns the
-    inner snapshot.
+    inner snapshot. `report` gets the number of bytes that were read.
     """
 
     def __init__(self, path: Path, info: SnapshotInfo) -> None:
@@ -44,6 +44,7 @@ class VerifiedUpload(io.BufferedReader):
         self._path, self._info = path, info
         self._digests: list[bytes] = []
         self._block_number, self._block = -1, b""
+        self.report: Callable[[int], None] = lambda _position: None
 
     def __len__(self) -> int:
         """Return the Content-Length."""
@@ -78,6 +79,7 @@ class VerifiedUpload(io.BufferedReader):
             parts.append(self._block[offset : offset + end - position])
             position = min(position - offset + _BLOCK_SIZE, end)
         self.seek(position)
+        self.report(position)
         return b"".join(parts)
 
     def close(self) -> None:

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 
 _current: dict[object, str] = {}
@@ -35,6 +35,16 @@ def transfer(total: int, subject: str = "") -> Iterator[Callable[[int], None]]:
 
     with _named(format_amount(0)) as key:
         yield lambda done: _current.update({key: format_amount(done)})
+
+
+def count_chunks(chunks: Iterable[bytes], total: int) -> Iterator[bytes]:
+    """Yield the chunks of a `transfer`."""
+    done = 0
+    with transfer(total) as report:
+        for chunk in chunks:
+            done += len(chunk)
+            report(done)
+            yield chunk
 
 
 @contextmanager

@@ -96,7 +96,6 @@ inventory = {INVENTORY}
 ask_vault_pass = true
 collections_path = collections:{UPDATE}:~/.ansible/collections:/usr/share/ansible/collections
 callback_result_format = yaml
-display_skipped_hosts = false
 forks = 10
 internal_poll_interval = 0.01
 interpreter_python = auto_silent

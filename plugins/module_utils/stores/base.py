@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Protocol
 
+from ..base import activity
 from ..base.errors import StoreError
 from ..base.times import parse_retry_after
 from ..snapshot.manifest import Manifest
@@ -261,7 +262,7 @@ def has_neighbors(name: str, names: Container[str]) -> tuple[bool, bool]:
 def limit_size(chunks: Iterable[bytes], name: str, size: int) -> Iterator[bytes]:
     """Yield the chunks of a snapshot. Raise StoreError if they clearly exceed its expected size in bytes."""
     received = 0
-    for chunk in chunks:
+    for chunk in activity.count_chunks(chunks, size):
         received += len(chunk)
         if received > size + _SIZE_TOLERANCE:
             raise StoreError(f"Cannot read {name}: the store sends more than the expected {size} bytes.")

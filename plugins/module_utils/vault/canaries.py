@@ -13,6 +13,7 @@ from contextlib import AbstractContextManager
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
+from ..base import activity
 from ..base.errors import Code, VaultAuthError, VaultConfigError, VaultError
 from .client import VaultClient
 from .consistency import find_stale_nodes
@@ -46,6 +47,7 @@ class Reads:
         return [{name: value for name, value in secret.items() if name != "code"} for secret in secrets]
 
 
+@activity.waiting("for each node to return the canaries")
 def read_secrets(
     login: Callable[[], AbstractContextManager[VaultClient]],
     nodes: Sequence[str],

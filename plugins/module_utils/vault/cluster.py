@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Optional
 
+from ..base import activity
 from ..base.errors import (
     Code,
     VaultApiError,
@@ -249,10 +250,12 @@ def wait_for(
         VaultConfigError: an address or a certificate is invalid. The message includes the state of every node.
     """
     start_time = monotonic()
+    subject = "for autopilot to make the nodes voters" if goal == "redundant" else f"until the nodes are {goal}"
     while True:
         # A rate limit can delay a query, whose first answers are then outdated.
         had_time_for_keys = monotonic() - start_time >= KEY_RELOAD_TIMEOUT
-        state = read_cluster(clients, goal).check_config()
+        with activity.waiting(subject):
+            state = read_cluster(clients, goal).check_config()
         if not state.waiting_for:
             return state
         for node in state.nodes if goal == "redundant" and state.autopilot is None else ():
@@ -278,12 +281,13 @@ def wait_for(
             )
             error.fields = {"missed_keys": stale or any(node.http_status == CANNOT_DECRYPT for node in state.nodes)}
             raise error.with_code(error.cause or Code.NOT_SERVING)
-        sleep(interval)
-        # The other nodes are left alone meanwhile, because a joining node may need the leader's rate limit quota.
-        starting = [client for client, node in zip(clients, state.nodes) if _is_starting(node, goal)]
-        next_query = start_time + min(timeout, elapsed + _QUIET_SECONDS)
-        while len(starting) < len(clients) and monotonic() < next_query and _are_starting(starting, goal):
+        with activity.waiting(subject):
             sleep(interval)
+            # The other nodes are left alone, because a joining node may need the leader's rate limit quota.
+            starting = [client for client, node in zip(clients, state.nodes) if _is_starting(node, goal)]
+            next_query = start_time + min(timeout, elapsed + _QUIET_SECONDS)
+            while len(starting) < len(clients) and monotonic() < next_query and _are_starting(starting, goal):
+                sleep(interval)
 
 
 def _is_starting(node: NodeHealth, goal: str) -> bool:
@@ -300,6 +304,7 @@ def _are_starting(clients: Sequence[VaultClient], goal: str) -> bool:
     return False
 
 
+@activity.waiting("for the nodes to join")
 def wait_for_peers(
     client: VaultClient,
     count: int,

@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from ..base import activity
 from ..base.errors import VaultConfigError, VaultError, VaultUnreachableError
 from ..base.files import read_regular
 from ..base.text_files import decode_certificates
@@ -37,6 +38,7 @@ class HalfJoinedError(VaultError):
         self.urls = list(urls)
 
 
+@activity.waiting("for the nodes to join")
 def join_empty_nodes(
     leader: VaultClient,
     nodes: Sequence[VaultClient],

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
+from ..base import activity
 from ..base.errors import (
     Code,
     VaultApiError,
@@ -31,6 +32,7 @@ _REPEAT_PROMOTION_SECONDS = 5.0
 """OpenBao loses an accepted promotion if autopilot reloads the stored list of non-voters at the same moment."""
 
 
+@activity.waiting("for the first election, which takes 5 to 10 s")
 def initialize(
     client: VaultClient,
     shares: int,
@@ -89,6 +91,7 @@ def is_initialized(client: VaultClient) -> bool:
     return bool(client.request("GET", "sys/init").get("initialized"))
 
 
+@activity.waiting("for a node to join")
 def wait_initialized(
     client: VaultClient,
     timeout: float,
@@ -108,6 +111,7 @@ def seal_status(client: VaultClient) -> dict[str, Any]:
     return status
 
 
+@activity.waiting("for a node to unseal")
 def unseal(
     client: VaultClient, key_shares: Sequence[str], migrate: bool = False, reset: bool = False
 ) -> dict[str, Any]:
@@ -208,6 +212,7 @@ def is_leader(client: VaultClient) -> bool:
     return bool(client.request("GET", "sys/leader").get("is_self"))
 
 
+@activity.waiting("for a new leader")
 def step_down(
     client: VaultClient,
     timeout: float,
@@ -248,6 +253,7 @@ def step_down(
         sleep(0.1)
 
 
+@activity.waiting("for the nodes to become voters")
 def promote(
     client: VaultClient,
     node_ids: Sequence[str],

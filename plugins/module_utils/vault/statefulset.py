@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import IO, Any, Optional
 
+from ..base import activity
 from ..base.errors import KubectlError
 from ..net.kubectl import REQUEST_TIMEOUT, Kubectl
 from ..net.kubernetes_objects import get_field, get_phase
@@ -206,6 +207,7 @@ class StatefulSet:
         return get_field(found, "metadata", "uid"), get_phase(found) or NOT_CREATED
 
 
+@activity.waiting("for the pods")
 def _wait(find_problem: Callable[[], str], timeout: float) -> str:
     """Return "" as soon as there is no problem, or the problem that remains after `timeout` seconds."""
     deadline = time.monotonic() + timeout

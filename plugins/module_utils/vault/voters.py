@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Collection
 from contextlib import suppress
 
+from ..base import activity
 from ..base.errors import VaultApiError, VaultSealedError, VaultUnreachableError
 from .client import VaultClient
 from .health import PERMANENT_NON_VOTERS, Autopilot, read_autopilot
@@ -42,6 +43,7 @@ def find_next_change(state: Autopilot, wanted: Collection[str]) -> tuple[str, li
     return next(((change, sorted(names)) for change, names in changes if names), None)
 
 
+@activity.waiting("for the votes to move")
 def move_votes(find_leader: Callable[[], VaultClient], wanted: Collection[str], timeout: float) -> Autopilot:
     """Change the cluster until exactly the wanted nodes vote, and return its state. Raises VaultError."""
     deadline = time.monotonic() + timeout

@@ -9,6 +9,7 @@ import time
 from contextlib import AbstractContextManager, nullcontext, suppress
 
 from ...backup.download import SNAPSHOT_API
+from ...base import activity
 from ...base.errors import RecoveryError, VaultPermissionError
 from ...vault import voters
 from ...vault.canaries import read_secrets
@@ -83,6 +84,7 @@ def check_health(context: Context, client: VaultClient, followers: list[str]) ->
         time.sleep(0.25)
 
 
+@activity.waiting("for the other site to catch up")
 def check_replication(context: Context, followers: list[str]) -> None:
     """Fail unless the followers reach the leader's index. Autopilot is content with their heartbeats."""
     leader, *pollers = context.pollers([get_leader_url(context), *get_urls(context, followers)])

@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 
+from ...base import activity
 from ...base.errors import Code, RecoveryError, VaultApiError, VaultError, VaultUnreachableError
 from ...vault.audit import list_audit_logs
 from ...vault.client import VaultClient
@@ -121,6 +122,7 @@ def _require_lost(leader: VaultClient, node_ids: Collection[str], seconds: float
         )
 
 
+@activity.waiting("for autopilot")
 def _poll(find_problem: Callable[[], str], seconds: float) -> str:
     """Return "" when the problem has ended, or else the problem after that time."""
     deadline = time.monotonic() + seconds

@@ -160,7 +160,6 @@ def restore(context: Context) -> None:
             },
             **({"forced": True} if context.run.is_shamir else {}),
         )
-        context.say(["Restoring the snapshot. The leader may need minutes to load it. Do not interrupt the playbook."])
         try:
             result, forced = _upload(context, leader, nodes, cluster_id)
         except CustodesError as error:
