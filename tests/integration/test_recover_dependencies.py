@@ -75,7 +75,7 @@ def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_uplo
     cluster.start()
     finished = recovery.run(snapshot=old)
     assert finished.rc == 0, finished.output
-    assert "Status: recovered, ACTION REQUIRED" in finished.flat_output, finished.output
+    assert "RECOVERED, ACTION REQUIRED" in finished.flat_output, finished.output
     [problem] = finished.record["postcheck"]["problems"]
     assert "audit device lost/ is enabled but not running" in problem
     assert finished.record["postcheck"]["unchecked"] == []

@@ -153,7 +153,7 @@ def test_recovery_needs_the_audit_stanzas_and_the_key_of_a_sealed_namespace(
     client.write("sys/namespaces/team/unseal", key=namespace_key)
     finished = recovery.run()
     assert finished.rc == 0, finished.output
-    assert "ACTION REQUIRED: Namespaces with their own seal: 1." in finished.flat_output
+    assert "Namespaces with their own seal: 1." in finished.flat_output.partition("Still to do:")[2]
     assert client.write("sys/audit-hash/main", input="x")["hash"] == audit_hash
 
 

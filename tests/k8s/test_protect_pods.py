@@ -187,7 +187,7 @@ def recover_quorum_with_probe(operator):
     subprocess.run(["sh", "-c", remedy], env=operator.log_in(pods.namespace), cwd=pods.kubernetes.directory, check=True)
     pods.wait_running()
     finished = operator.run_in_kit("recover-vault-quorum.yml", vault_quorum_lost=PODS[1:])
-    assert "Backups: yes" in finished.output, finished.output
+    assert "Backups run." in finished.flat_output, finished.output
     assert pods.vault("read", "-field=value", "secret/app") == "in no snapshot"
 
 

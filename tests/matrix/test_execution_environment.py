@@ -67,4 +67,4 @@ def test_recovery_in_the_execution_environment(tmp_path: Path) -> None:
             output = podman(*container, "ansible-playbook", "custodes.security_dr.recover_vault", "-e", f"@{file}")
     finally:
         podman("rmi", image)
-    assert "Status: recovered" in output
+    assert "RECOVERED" in output

@@ -28,7 +28,7 @@ def test_the_pasted_command_restores_every_stored_write(world):
 
     command = finished.record["newer_command"]
     assert command.startswith("ansible-playbook recover-vault.yml")
-    assert finished.output.index(command) < finished.output.index("Status:")
+    assert finished.output.index(command) < finished.output.index("RECOVERED")
     answers = {
         "Vault password": KIT_PASSWORD,
         "token of the cluster to replace": world.token,

@@ -28,7 +28,7 @@ def recovered(world, protected):
 
 
 def test_the_summary_lists_what_is_left_to_do(world, recovered):
-    summary = recovered.flat_output.rpartition("Status:")[2]
+    summary = recovered.flat_output.rpartition("RECOVERED")[2]
     assert world.balancer in summary
     assert f"rotation of {world.layout.AUDIT_LOG}" in summary
 

@@ -13,6 +13,12 @@ from collections.abc import Sequence
 COLLECTION = "custodes.security_dr"
 
 
+def format_playbook(name: str, inventory: Sequence[str] = (), *, is_in_kit: bool) -> str:
+    """Return the command that runs one playbook. A recovery kit has its own file for it."""
+    playbook = f"{name.replace('_', '-')}.yml" if is_in_kit else f"{COLLECTION}.{name}"
+    return shlex.join(["ansible-playbook", playbook, *(word for source in inventory for word in ("-i", source))])
+
+
 def format_playbooks(*names: str, inventory: Sequence[str] = (), limit: str = "", **variables: str) -> str:
     """Return the command that runs these playbooks with these variables."""
     words = ["ansible-playbook", *(word for source in inventory for word in ("-i", source))]
@@ -20,6 +26,10 @@ def format_playbooks(*names: str, inventory: Sequence[str] = (), limit: str = ""
     if limit:
         words += ["--limit", limit]
     for name, value in variables.items():
-        # Ansible splits NAME=VALUE at spaces, and reads quotes and backslashes in it.
-        words += ["-e", json.dumps({name: value}) if re.search(r"[\s'\"\\]", value) else f"{name}={value}"]
+        words += ["-e", format_variable(name, value)]
     return shlex.join(words)
+
+
+def format_variable(name: str, value: str) -> str:
+    """Return the argument of -e. Ansible splits NAME=VALUE at spaces, and reads quotes and backslashes in it."""
+    return json.dumps({name: value}) if re.search(r"[\s'\"\\]", value) else f"{name}={value}"

@@ -57,6 +57,22 @@ class Notice(NamedTuple):
     fix: Fix = Fix()
 
 
+class Fact(NamedTuple):
+    """A line of a plan or of a result. `label` is one short word."""
+
+    label: str
+    text: str
+
+
+class Outcome(NamedTuple):
+    """The result of a job that has changed something. `attention` comes before the headline."""
+
+    headline: Verdict
+    facts: Sequence[Fact]
+    next_steps: Sequence[Fix]
+    attention: Sequence[Fix] = ()
+
+
 @dataclass(frozen=True)
 class Row:
     """A verdict on one subject. Raises ValueError for a good verdict without its evidence.

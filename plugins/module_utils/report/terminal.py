@@ -5,16 +5,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import re
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from ..base.text import escape_line, wrap_line
-from .model import Fix, Level, Report, Row, Section
+from .model import Fact, Fix, Level, Outcome, Report, Row, Section
 from .repeats import REFERENCE, share_fixes
 
 _COLORS = {Level.GOOD: "green", Level.DOUBTFUL: "yellow", Level.BAD: "red"}
 _INDENT = "    "
 _MAX_TITLE_WIDTH = 40
+_QUOTED_COMMAND = re.compile(r"(?<=[Rr]un )'[^']+'")
+_FIXED_SPACE = "\N{OPEN BOX}"
 
 
 class Line(NamedTuple):
@@ -43,8 +46,30 @@ def render_lines(report: Report) -> Iterator[Line]:
         yield from _format_fix(Fix(step.advice or "Run:", step.command), f"[{number}] ")
 
 
+def render_facts(facts: Iterable[Fact]) -> Iterator[Line]:
+    """Yield the lines below a headline."""
+    for fact in facts:
+        yield from _wrap(fact.text, f"  {fact.label:<7} ")
+
+
+def render_outcome(outcome: Outcome) -> Iterator[Line]:
+    """Yield the lines."""
+    yield Line("")
+    for fix in outcome.attention:
+        yield from _format_fix(fix, "")
+    for line in _wrap(outcome.headline.text, ""):
+        yield Line(line.text, _COLORS.get(outcome.headline.level))
+    yield from render_facts(outcome.facts)
+    if outcome.next_steps:
+        yield Line("Still to do:")
+    for number, step in enumerate(outcome.next_steps, 1):
+        yield from _format_fix(step, f"  {number}. ")
+
+
 def _wrap(text: str, first: str = _INDENT) -> Iterator[Line]:
-    return map(Line, wrap_line(text, first))
+    """Keep a command within a sentence on one line, so that it can be pasted."""
+    joined = _QUOTED_COMMAND.sub(lambda match: match[0].replace(" ", _FIXED_SPACE), text)
+    return (Line(line.replace(_FIXED_SPACE, " ")) for line in wrap_line(joined, first))
 
 
 def _format_heading(title: str) -> list[Line]:

@@ -66,7 +66,7 @@ def test_terminal_has_the_result_without_the_steps(start, monkeypatch, capsys):
     monkeypatch.setattr(end, "require_canary_step", Mock())
     end.finish(start())
     output = capsys.readouterr().out
-    assert ("Status: recovered" in output, record["steps"][0]["name"] in output) == (True, False)
+    assert ("RECOVERED." in output, record["steps"][0]["name"] in output) == (True, False)
 
 
 @pytest.mark.parametrize(("known", "count"), [({"voters": 2}, "2"), ({}, "at least 1")])

@@ -137,7 +137,7 @@ def cluster(tmp_path, monkeypatch):
 def test_the_lost_peer_stays_until_the_new_node_votes(cluster):
     assert cluster.run(typed="yes") == ""
     assert cluster.changes == ["install", "start", "remove c"]
-    assert "tolerance: 1" in cluster.shown[-1]
+    assert "tolerance: 1" in " ".join(cluster.shown)
     (journal,) = cluster.directory.glob("run/journal-*.json")
     assert "hush" not in journal.read_text()
 

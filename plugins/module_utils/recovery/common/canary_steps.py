@@ -16,6 +16,7 @@ from ..engine.facts import PostcheckResult
 from ..engine.stored import Stored
 from ..report.record import CANARY_STEP
 from .postcheck import check_cluster
+from .result import describe_service
 
 
 @dataclass
@@ -60,6 +61,8 @@ def record_reads(context: Context, reads: Reads) -> None:
         )
     context.journal.get(Findings).canary_code = _get_code(reads)
     context.record(CANARY_STEP, {"secrets": _describe(context, reads)})
+    if all(secret["readable"] for secret in context.state["secrets"]):
+        context.say([f"{describe_service(context)}."])
 
 
 def _describe(context: Context, reads: Reads) -> list[dict[str, Any]]:

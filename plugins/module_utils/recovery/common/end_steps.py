@@ -8,6 +8,7 @@ from __future__ import annotations
 from datetime import datetime, timezone
 from typing import Any
 
+from ...report.terminal import render_outcome
 from ..engine.context import Context
 from ..report.builder import RunResult
 from ..report.files import require_canary_step, write_metrics, write_record
@@ -15,6 +16,7 @@ from ..report.record import RECOVERED
 from ..report.summary import result_lines
 from .lock_steps import unlock
 from .newer_command import build_command
+from .result import build_outcome
 
 
 def finish(context: Context) -> None:
@@ -22,7 +24,10 @@ def finish(context: Context) -> None:
     require_canary_step(context.journal)
     result = end_run(context, RECOVERED)
     context.outcome["record"] = result["record"]
-    context.say([*result_lines(result["record"]), f"Record: {result['record_files'][-1]} (also .json and .md)"])
+    if context.terminal.is_verbose:
+        context.say(result_lines(result["record"]))
+    context.show(render_outcome(build_outcome(context, context.clean(result["record"]))))
+    context.say([f"Record: {result['record_files'][-1]} (also .json and .md)"])
 
 
 def discard(context: Context) -> None:

@@ -14,6 +14,7 @@ from typing import Any
 from ...base.errors import VaultError
 from ...catalog.passed_over import list_left_behind
 from ...catalog.roll_forward import ACCEPT_VARIABLE
+from ...report.commands import format_playbook
 from ...snapshot.chosen import PassedOver
 from ...vault.cluster import read_cluster
 from ...vault.cluster_name import choose_name
@@ -30,13 +31,12 @@ def build_command(context: Context) -> str:
     variables = {"vault_recovery_snapshot": spell_request(settings, newer), **_name_cluster(context)}
     if settings.accept_unauthenticated_log:
         variables[ACCEPT_VARIABLE] = True
-    words = ["ansible-playbook", "recover-vault.yml" if settings.is_in_kit else "custodes.security_dr.recover_vault"]
-    for inventory in settings.inventories:
-        words += ["-i", inventory]
+    command = format_playbook("recover_vault", settings.inventories, is_in_kit=settings.is_in_kit)
+    words = []
     for name, value in variables.items():
         is_word = isinstance(value, str) and re.fullmatch(r"[\w./:+-]+", value)
         words += ["-e", f"{name}={value}" if is_word else json.dumps({name: value})]
-    return shlex.join(words)
+    return f"{command} {shlex.join(words)}"
 
 
 def spell_request(settings: Settings, newer: PassedOver) -> str:

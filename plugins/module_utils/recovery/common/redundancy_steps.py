@@ -13,9 +13,9 @@ from ..engine.context import Context
 from ..report.record import REDUNDANCY_STEP
 
 
-def record_redundancy(context: Context, problem: str) -> None:
+def record_redundancy(context: Context, voters: int, problem: str) -> None:
     """Record that the cluster tolerates the loss of a node, unless there is a problem."""
-    context.record(REDUNDANCY_STEP, {"redundant": not problem}, problem=problem)
+    context.record(REDUNDANCY_STEP, {"redundant": not problem}, voters=voters, problem=problem)
 
 
 def await_voters(context: Context, timeout: float) -> tuple[int, str]:

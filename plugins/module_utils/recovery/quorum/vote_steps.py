@@ -45,7 +45,7 @@ def wait_redundant(context: Context) -> None:
     progress = context.journal.get(QuorumRun)
     timeout = 0 if progress.voter_problem else context.settings.redundancy_timeout
     progress.voters, problem = await_voters(context, timeout)
-    record_redundancy(context, progress.voter_problem or problem)
+    record_redundancy(context, progress.voters, progress.voter_problem or problem)
 
 
 def note_absent(context: Context) -> None:

@@ -13,9 +13,11 @@ from ...base.files import new_file
 from ...pki.node_certificates import list_shared_names, read_key_type, read_system_bundle
 from ...pki.node_names import is_address, split_certificates
 from ...pki.own_pki import Refusal, sign_node
+from ...report.commands import format_playbook
 from ..engine.context import Context
 from ..engine.operations import list_problems, on_hosts
 from ..engine.run import Operation
+from ..report.record import CERTIFICATE_STEP
 from .certificates import issue_temporary
 from .progress import RebuildRun
 from .questions import get_pki_token
@@ -93,7 +95,7 @@ def sign(context: Context) -> None:
             _require_action(context, f"The cluster has not signed a certificate for {host}: {result.reason}")
             return
         signed[host] = {"chain": result.chain, "ca": result.ca}
-        context.say([f"The certificate of {host} expires at {result.expires_at}. Nothing renews it."])
+        progress.expiries.append(result.expires_at)
     progress.signed = signed
     # A killed run can leave the nodes with certificates of both CAs.
     trust(context, _list_roots(context) + "".join(one["ca"] for one in signed.values()))
@@ -115,16 +117,19 @@ def note_replacement(context: Context) -> None:
         _require_action(context, problems)
         return
     issue(context, {})
+    expires_at = min(context.journal.get(RebuildRun).expiries)
     # Clients can read only from now on, so this ends the recovery time.
-    context.record("Install certificates of the cluster's own PKI", {"secrets": context.state["secrets"]})
+    context.record(CERTIFICATE_STEP, {"secrets": context.state["secrets"]}, expires_at=expires_at)
+    context.say(["The nodes have the certificates of the cluster's own PKI now, so clients can connect."])
 
 
 def _require_action(context: Context, problem: str) -> None:
-    inventory = "" if context.takes_over else " -i INVENTORY"
+    inventory = () if context.takes_over else context.settings.inventories
+    command = format_playbook("install_vault_certificates", inventory, is_in_kit=True)
     files = "" if context.journal.get(RebuildRun).own_pki else f" {_OWN_FILES}"
     sentences = [
         f"Clients reject the nodes, whose certificates are from the temporary CA in {context.directory / _CA_FILE}.",
         context.hide(problem),
-        f"To install real ones, run in the kit: ansible-playbook{inventory} install-vault-certificates.yml{files}",
+        f"To install real ones, run in the kit: {command}{files}",
     ]
     context.state["rebuild"]["actions"] = [" ".join(filter(None, sentences))]

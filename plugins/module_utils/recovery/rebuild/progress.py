@@ -44,6 +44,7 @@ class RebuildRun(Stored):
         files: the path of each program and plugin on the controller, by its checksum.
         program_problem: why the recovery needs vault_binary, or "".
         signed: the chain and the root that the cluster's own PKI has issued for each host.
+        expiries: the end of each of these certificates.
     """
 
     servers: dict[str, SavedServer] = field(default_factory=dict)
@@ -57,6 +58,7 @@ class RebuildRun(Stored):
     program_problem: str = ""
     plans: dict[str, HostPlan] = field(default_factory=dict)
     signed: dict[str, dict[str, str]] = field(default_factory=dict)
+    expiries: list[str] = field(default_factory=list)
 
     def list_uncertified(self) -> list[str]:
         """Return the hosts that need a certificate, and have none from the operator."""

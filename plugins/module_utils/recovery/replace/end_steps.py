@@ -6,6 +6,9 @@
 from __future__ import annotations
 
 from ...base.errors import RecoveryError
+from ...report.commands import format_playbook
+from ...report.model import Fact, Fix, Level, Outcome, Verdict
+from ...report.terminal import render_outcome
 from ...vault.health import read_health, read_peers
 from ...vault.products import parse_version
 from ..common.failure_steps import get_failure
@@ -24,30 +27,31 @@ def finish(context: Context) -> None:
     todo.append(f"Add {progress.host} to DNS, the load balancer, the monitoring and your own inventory.")
     if context.journal.get(RebuildRun).plans[progress.host]["server"]["tls"]:
         todo.append("Set up the renewal of its certificate.")
-    todo.append("Run protect-vault.yml, which destroys the backup login of a lost host.")
     version = read_health(context.client(context.nodes[-1])).version
     if parse_version(version) != parse_version(progress.version):
         todo.append(f"Install one version on all nodes: {progress.host} has {version}, the leader {progress.version}.")
-    lines = [
-        *context.settings.variable_warnings,
-        f"{progress.host} has joined the cluster at {context.nodes[-1]}.",
-        f"Removed peers: {', '.join(progress.lost) or 'none in this run'}.",
-        _describe_tolerance(context),
-        f"The store has the new snapshot {takeover['snapshot']}, and the kit's inventory has today's nodes.",
-        "Left to do:",
+    protect = format_playbook("protect_vault", is_in_kit=True)
+    steps = [*map(Fix, context.clean(todo)), Fix("Destroy the backup login of a lost host, in the kit:", protect)]
+    facts = [
+        Fact("Peers", f"New: {context.nodes[-1]}. Removed: {', '.join(progress.lost) or 'none in this run'}."),
+        Fact("Backups", f"The store has the new snapshot {takeover['snapshot']}, and the kit has today's nodes."),
     ]
-    context.say(context.clean(lines + [f"  - {item}" for item in todo]))
+    attention = list(map(Fix, context.settings.variable_warnings))
+    context.show(render_outcome(Outcome(_build_headline(context, progress.host), facts, steps, attention)))
     context.journal.archive()
     context.outcome["ended"] = True
 
 
-def _describe_tolerance(context: Context) -> str:
+def _build_headline(context: Context, host: str) -> Verdict:
     with membership.reading(context) as leader:
         voters = [peer["node_id"] for peer in read_peers(leader) if peer["voter"]]
         servers = membership.read_servers(leader)
     healthy = [one for one in voters if one in servers and membership.is_healthy_voter(servers[one])]
     quorum = len(voters) // 2 + 1
-    return f"Healthy voters: {len(healthy)} of {len(voters)}. Failure tolerance: {max(0, len(healthy) - quorum)}."
+    tolerance = max(0, len(healthy) - quorum)
+    health = f"Healthy voters: {len(healthy)} of {len(voters)}. Failure tolerance: {tolerance}."
+    level = Level.GOOD if tolerance and healthy == voters else Level.DOUBTFUL
+    return Verdict(f"JOINED. {host} is a voter. {health}", level)
 
 
 def fail(context: Context) -> None:

@@ -33,6 +33,7 @@ class RunResult:
         failed_task: the name of the task that failed.
         versions: versions of Ansible and other programs, by name.
         newer_command: the command that restores a newer state than this recovery has, or "".
+        plan: the plan of this run, with its details.
     """
 
     status: str
@@ -43,6 +44,7 @@ class RunResult:
     versions: Mapping[str, Any] = field(default_factory=dict)
     newer_command: str = ""
     variable_warnings: Sequence[str] = ()
+    plan: Sequence[str] = ()
 
 
 def build_record(journal: Journal, run_result: RunResult, now: datetime) -> RecoveryRecord:
@@ -107,6 +109,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         "rto_objective_seconds": run_result.objective,
         "rto_met": rto <= run_result.objective if rto is not None else False if late and not recovered else None,
         "redundant": data.get("redundant"),
+        "plan": list(run_result.plan),
         "checks": data.get("checks") or [],
         "required_actions": [name_product(message, product) for message in _list_actions(data)],
         "risks": data.get("risks") or [],

@@ -21,6 +21,7 @@ RECORD_FORMAT = 1
 CHOICE_STEP = "Choose the snapshot"
 CANARY_STEP = "Read the canaries on every node"
 REDUNDANCY_STEP = "Tolerates the loss of a node"
+CERTIFICATE_STEP = "Install certificates of the cluster's own PKI"
 COMMAND_STEP = "Move the clients"
 
 
@@ -90,6 +91,7 @@ class RecoveryRecord(TypedDict, total=False):
     kit_warnings: list[str]
     variable_warnings: list[str]
     moved_to: list[str]
+    plan: list[str]
     checks: list[dict[str, str]]
     risks: list[dict[str, str]]
     rpo_seconds: float | None

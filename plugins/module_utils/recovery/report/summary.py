@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
 
 from ...base import textfile
 from ...base.renamed import STEP_DETAILS
@@ -17,6 +17,8 @@ from ..engine.facts import Backups
 from .record import COMMAND_STEP, RECOVERED, RecoveryRecord, Step
 
 BEGIN_RESTORE = "Begin the restore"
+CAUTION = "Caution"
+VALID_AGAIN = "Access that was withdrawn after the recovered state is valid again."
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
 _BEFORE_COMMAND = (
     "This command restores it, and discards the writes since this recovery. Put other options before its -e:"
@@ -170,11 +172,16 @@ def _format_measurement(record: RecoveryRecord, name: str) -> str:
     return f"{duration(measured)} ({limit}, {outcome})" if limit else duration(measured)
 
 
+def may_have_audit_log(record: RecoveryRecord) -> bool:
+    """Return whether review_lost_window may find a log to read."""
+    dependencies = known_dependencies(record["snapshot"]["manifest"] or {})
+    return bool(dependencies["audit_devices"]) or "audit_devices" in dependencies["unreadable"]
+
+
 def advise(record: RecoveryRecord) -> str:
     """Return how to find the access that the restore has made valid again. It also holds in a recovery kit."""
-    dependencies = known_dependencies(record["snapshot"]["manifest"] or {})
     runbook = "The runbook is lost-window.md. A kit's README.md says where; a clone has it in docs/runbooks/disasters."
-    if not dependencies["audit_devices"] and "audit_devices" not in dependencies["unreadable"]:
+    if not may_have_audit_log(record):
         return (
             "The snapshot has no audit device, so no playbook can list that access. Notify the security team, and "
             f"withdraw it again from your own records. {runbook}"
@@ -218,58 +225,74 @@ def list_other_rejections(record: RecoveryRecord) -> list[dict[str, str]]:
     return [one for one in record["rejected_snapshots"] if one["path"] not in paths]
 
 
-def _build_verdict_rows(record: RecoveryRecord) -> list[tuple[str, str]]:
-    snapshot = record["snapshot"]
+class Row(NamedTuple):
+    """A row of the result. The screen shows it under its `label`, and leaves a row without one to the record."""
+
+    name: str
+    value: str
+    label: str = ""
+
+
+def describe_caveat(record: RecoveryRecord) -> str:
+    """Return the words that limit the status ``recovered``, or ""."""
     actions = record["required_actions"]
     caveat = ", ACTION REQUIRED" if actions else ", not fully checked" if record["postcheck"]["unchecked"] else ""
     if lacks_newer_data(record):
-        caveat = f" WITHOUT THE NEWEST DATA{caveat}"
-    elif passed_over.list_left_behind(snapshot):
-        caveat = f", BUT NEWER DATA MAY EXIST{caveat}"
-    status = record["status"] + (caveat if record["status"] == RECOVERED else "")
-    rows = [("Status", status + (f": {record['problem']}" if record["problem"] else ""))]
-    if "failover" in record and record["status"] == RECOVERED:
-        rows.append(("Active site", record["failover"]["to"].upper()))
-        rows += [("Lost writes", describe_loss(record))] if record["failover"]["moves"] else []
+        return f" WITHOUT THE NEWEST DATA{caveat}"
+    return f", BUT NEWER DATA MAY EXIST{caveat}" if passed_over.list_left_behind(record["snapshot"]) else caveat
+
+
+def iter_rows(record: RecoveryRecord) -> Iterator[Row]:
+    """Yield the verdicts."""
+    snapshot, is_recovered = record["snapshot"], record["status"] == RECOVERED
+    status = record["status"] + (describe_caveat(record) if is_recovered else "")
+    yield Row("Status", status + (f": {record['problem']}" if record["problem"] else ""))
+    if "failover" in record and is_recovered:
+        yield Row("Active site", record["failover"]["to"].upper())
+        if record["failover"]["moves"]:
+            yield Row("Lost writes", describe_loss(record), "Data")
     # Only a quorum recovery and a failover of OpenBao succeed without a snapshot.
-    if snapshot["path"] or record["status"] != RECOVERED:
-        chosen = f"{snapshot['path']}, taken {snapshot['taken_at'] or 'at an unknown time'}"
-        rows.append(("Snapshot", chosen if snapshot["path"] else "no snapshot was chosen"))
-        if replay := snapshot.get("replay"):
-            rows.append(("Recovered to", replay["recovered_to"]))
-        rows += [("Archived log", note) for note in passed_over.omit_described(snapshot.get("log_notes", ()), snapshot)]
-        rows += describe_dropped(snapshot)
-        rows.append((name_rpo(record), _format_measurement(record, "rpo")))
+    if snapshot["path"] or not is_recovered:
+        yield from _iter_data_rows(record)
     # During most of a planned change, the old site serves the clients.
     time_name = "Duration of the change, mostly without an outage" if is_lossless(record) else "Recovery time (RTO)"
-    rows.append((time_name, _format_measurement(record, "rto")))
+    yield Row(time_name, _format_measurement(record, "rto"), "Time")
     problems = [step["detail"]["problem"] for step in _find_problem_steps(record) if step["name"] != COMMAND_STEP]
     not_tolerant = ": ".join(["NO", *problems[-1:]])
     redundant = {None: "not known", True: "yes", False: not_tolerant}[record["redundant"]]
-    rows.append(("Tolerates the loss of a node", redundant))
+    yield Row("Tolerates the loss of a node", redundant, "" if record["redundant"] else CAUTION)
     if "backups" in record:
-        rows.append(("Backups", describe_backups(record["backups"])))
-    if forced := [step["name"] for step in record["steps"] if step["detail"].get("forced")]:
-        # Only with a Shamir seal is a restore forced from its beginning.
-        normal = "yes, which is normal with a Shamir seal"
-        unchecked = "yes, so the server has not checked the snapshot with its seal"
-        rows.append(("Forced restore", normal if BEGIN_RESTORE in forced else unchecked))
+        yield Row("Backups", describe_backups(record["backups"]))
+    forced = [step["name"] for step in record["steps"] if step["detail"].get("forced")]
+    # Only with a Shamir seal is a restore forced from its beginning.
+    if BEGIN_RESTORE in forced:
+        yield Row("Forced restore", "yes, which is normal with a Shamir seal")
+    elif forced:
+        yield Row("Forced restore", "yes, so the server has not checked the snapshot with its seal", CAUTION)
     if not record["secrets"]:
-        placeholder = (
-            "NONE: list canary secrets in vault_recovery_canaries" if record["status"] == RECOVERED else "none yet"
-        )
-        rows.append(("Canaries read", placeholder))
-    rows += [("ACTION REQUIRED", action) for action in actions]
-    rows += [("Not checked", subject) for subject in record["postcheck"]["unchecked"]]
-    if record["status"] == RECOVERED and snapshot["path"] and not is_lossless(record):
-        rows.append(
-            ("Security", f"Access that was withdrawn after the recovered state is valid again. {advise(record)}")
-        )
+        placeholder = "NONE: list canary secrets in vault_recovery_canaries" if is_recovered else "none yet"
+        yield Row("Canaries read", placeholder, CAUTION)
+    yield from (Row("ACTION REQUIRED", action) for action in record["required_actions"])
+    yield from (Row("Not checked", subject, CAUTION) for subject in record["postcheck"]["unchecked"])
+    if is_recovered and snapshot["path"] and not is_lossless(record):
+        yield Row("Security", f"{VALID_AGAIN} {advise(record)}")
     if record["safety_snapshot"]:
-        rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
-    rows += [("Safety snapshot of another run", path) for path in list_other_safety_snapshots(record)]
-    rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in list_other_rejections(record)]
-    return rows
+        yield Row("Safety snapshot of the replaced cluster", record["safety_snapshot"], "Saved")
+    yield from (Row("Safety snapshot of another run", path, "Saved") for path in list_other_safety_snapshots(record))
+    for item in list_other_rejections(record):
+        yield Row(f"Rejected snapshot {item['path']}", item["problem"], CAUTION)
+
+
+def _iter_data_rows(record: RecoveryRecord) -> Iterator[Row]:
+    snapshot = record["snapshot"]
+    chosen = f"{snapshot['path']}, taken {snapshot['taken_at'] or 'at an unknown time'}"
+    yield Row("Snapshot", chosen if snapshot["path"] else "no snapshot was chosen")
+    if replay := snapshot.get("replay"):
+        yield Row("Recovered to", replay["recovered_to"], "Data")
+    for note in passed_over.omit_described(snapshot.get("log_notes", ()), snapshot):
+        yield Row("Archived log", note, CAUTION)
+    yield from (Row(name, value, "Data") for name, value in describe_dropped(snapshot))
+    yield Row(name_rpo(record), _format_measurement(record, "rpo"), "Data")
 
 
 def summary_lines(record: RecoveryRecord) -> list[str]:
@@ -290,7 +313,7 @@ def result_lines(record: RecoveryRecord) -> list[str]:
         if nodes := ", ".join(secret["node"] for secret in reads if secret["readable"]):
             lines.append(f"{path} at {nodes}: readable")
         lines += [f"{path} at {one['node']}: NOT READABLE: {one['problem']}" for one in reads if not one["readable"]]
-    lines += [f"{name}: {value}" for name, value in _build_verdict_rows(record)]
+    lines += [f"{name}: {value}" for name, value, _label in iter_rows(record)]
     return [escape_line(" ".join(line.splitlines())) for line in lines]
 
 
@@ -301,8 +324,10 @@ def markdown(record: RecoveryRecord) -> str:
     for line in describe_left_behind(record):
         lines += [escape_markdown(line), ""]
     lines += ["| | |", "| --- | --- |"]
-    rows = [*_build_verdict_rows(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
-    lines += [markdown_row(*row) for row in rows]
+    rows = [*iter_rows(record), Row("Operator", record["operator"]), Row("Runs", str(record["runs"]))]
+    lines += [markdown_row(row.name, row.value) for row in rows]
+    if plan := record.get("plan"):
+        lines += ["", "## Plan", "", *(f"- {escape_markdown(line)}" for line in plan)]
     lines += ["", "## Steps", "", "| step | started | seconds | detail |", "| --- | --- | ---: | --- |"]
     for step in record["steps"]:
         lines.append(markdown_row(step["name"], step["started_at"], f"{step['seconds']:.1f}", step_detail(step)))

@@ -96,7 +96,7 @@ def read_again(context: Context) -> None:
 
 def wait_redundant(context: Context) -> None:
     """Wait until the cluster tolerates the loss of a node. The secrets are readable, so a timeout is only noted."""
-    _voters, problem = await_voters(context, context.settings.redundancy_timeout)
+    voters, problem = await_voters(context, context.settings.redundancy_timeout)
     lacks_restart = bool(context.state.get("restore")) and may_have_old_raft_keys(context.journal)
     postcheck = context.state.get("postcheck")
     if lacks_restart and postcheck and not context.settings.drill:
@@ -105,7 +105,7 @@ def wait_redundant(context: Context) -> None:
         # Autopilot cannot know whether a node would get back into the cluster.
         context.record(REDUNDANCY_STEP, {"redundant": None})
     else:
-        record_redundancy(context, problem)
+        record_redundancy(context, voters, problem)
 
 
 def _has_missed_keys(context: Context) -> bool:
