@@ -173,13 +173,19 @@ def skip_unless_due(settings: Settings) -> str:
 
 
 def run(
-    settings: Settings, environ: Mapping[str, str], *, accept_loss: bool = False, must_start: bool = True
+    settings: Settings,
+    environ: Mapping[str, str],
+    *,
+    accept_loss: bool = False,
+    must_start: bool = True,
+    is_scheduled: bool = True,
 ) -> Report:
     """Test the newest snapshot, write the state and the metrics, and return the report.
 
     Args:
         accept_loss: do not compare the number of secrets with the last run that passed.
         must_start: if False, raise NodeStartError and record nothing, because the KMS need not accept this machine.
+        is_scheduled: whether the run of an operator may stop this process. It must not stop a worker of Ansible.
 
     Raises:
         BusyError: an operator uses the restored node. Nothing is recorded.
@@ -193,7 +199,7 @@ def run(
     snapshot, checks, log_problem = None, [RESTORE], ""
     try:
         try:
-            with workspace(settings.node.directory, is_scheduled=True) as directory:
+            with workspace(settings.node.directory, is_scheduled=is_scheduled) as directory:
                 snapshot = _download_newest(settings.stores, directory, report)
                 counts = _restore(settings, snapshot, environ, report["warnings"])
         except CustodesError as error:
@@ -201,7 +207,7 @@ def run(
                 raise
             # Only a test of the stored snapshot itself may judge that snapshot.
             log_problem = str(error)
-            with workspace(settings.node.directory, is_scheduled=True) as directory:
+            with workspace(settings.node.directory, is_scheduled=is_scheduled) as directory:
                 snapshot = download(settings.stores, Request.named(snapshot.copy.entry.name), directory)
                 counts = _restore(settings, snapshot, environ, report["warnings"])
         baseline = {} if accept_loss else _find_baseline(settings.stores, snapshot, report)

@@ -61,7 +61,7 @@ def prove(request: Mapping[str, Any], controller: proof.Node, environ: Mapping[s
         verdicts = [proof.prove(request, controller, environ, node)]
         if request["escrow"]:
             verdicts.append(_make_escrow(request, node, directory, environ))
-    text = mask_values("\n".join(one.text for one in verdicts), loan.secrets)
+    text = mask_values(" ".join(one.text for one in verdicts), loan.secrets)
     return Verdict(text, verdicts[0].is_proven, any(one.has_failed for one in verdicts))
 
 

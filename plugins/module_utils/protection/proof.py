@@ -123,7 +123,7 @@ def _restore(
     )
     stores = [open_store({**store, "path": str(copy)} if is_remote else store)]
     settings = restore_test.Settings(stores, options, [CANARY], 100, directory / "state", None)
-    report = restore_test.run(settings, environ, must_start=not lent)
+    report = restore_test.run(settings, environ, must_start=not lent, is_scheduled=False)
     for result in (get_restore_test_name(name) + MANIFEST_SUFFIX, EVIDENCE + MANIFEST_SUFFIX):
         if node and is_remote and (copy / result).exists():
             node.put(copy / result, f"{store['path']}/{result}")

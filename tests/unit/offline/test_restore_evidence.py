@@ -182,3 +182,18 @@ def test_a_node_that_skips_the_test_exports_the_duration_of_the_other_node(hosts
     add_trial(hosts.store, {**last, "ended_at": time.time(), "seconds": 960})
     assert restore_test.skip_unless_due(replace(hosts.settings("b"), metrics_file=str(tmp_path / "metrics")))
     assert "vault_snapshot_last_restored_duration_seconds 960\n" in (tmp_path / "metrics").read_text()
+
+
+def test_no_other_run_may_stop_the_proof_of_an_operator(tmp_path, monkeypatch):
+    world, holders = Standbys(tmp_path), []
+
+    def read_holder(*_arguments):
+        holders.append((tmp_path / "work/node.lock").read_text().split()[1])
+        return {}
+
+    monkeypatch.setattr(restore_test, "_restore", read_holder)
+    login = {"role_id": "role", "secret_id": "secret"}
+    request = {"store": {"type": "filesystem", "path": str(world.path)}, "login": login, "key_shares": []}
+    proof._restore(request, None, read_history(world.store), tmp_path, {}, world.settings().node)
+    world.test()
+    assert holders == ["manual", "scheduled"]
