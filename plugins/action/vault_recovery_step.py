@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import fields, replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
@@ -32,7 +32,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location 
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import read_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.check import check_cronjob
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import (
@@ -60,7 +59,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import find_edition, read_former_records
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import showing_progress
@@ -68,6 +66,9 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.recovery_term
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import add_answers, read_answers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
+
+if TYPE_CHECKING:
+    from ..plugin_utils.current_kit import CurrentKit
 
 SPEC: dict[str, dict[str, Any]] = {
     "options": {"type": "dict", "required": True},
@@ -150,13 +151,19 @@ class ActionModule(Action):
             read_kit_hosts=read_kit_hosts,
             find_edition=partial(find_edition, variables),
             read_former_records=partial(read_former_records, variables),
-            ask_takeover_keys=lambda: CurrentKit(self._templar, variables).ask_takeover_keys(context.warn),
+            ask_takeover_keys=lambda: self._open_kit(variables).ask_takeover_keys(context.warn),
         )
-        context.decrypt = lambda content: CurrentKit(self._templar, variables, str(kit)).decrypt(content)
+        context.decrypt = lambda content: self._open_kit(variables, str(kit)).decrypt(content)
         context.parse = parse_manifest
         if settings.quorum and settings.kubernetes:
             context.check_cronjob = partial(_check_cronjob, context)
         return context
+
+    def _open_kit(self, variables: Mapping[str, Any], directory: str = "") -> CurrentKit:
+        # Ansible compiles each import in every run, and few recoveries need the code of protect_vault.
+        from ..plugin_utils.current_kit import CurrentKit  # noqa: PLC0415
+
+        return CurrentKit(self._templar, variables, directory)
 
     def _add_common_store(self, options: Mapping[str, Any]) -> Mapping[str, Any]:
         """Return the options with vault_store, which is read only if the recovery needs a store and has none."""
@@ -187,6 +194,8 @@ class ActionModule(Action):
 
 
 def _check_cronjob(context: Context) -> tuple[bool | None, str]:
+    from ..module_utils.protection.pods.check import check_cronjob  # noqa: PLC0415 - see _open_kit
+
     kit, saved = context.inventory.kit, None
     # The kit only knows whether the CronJob is in another namespace.
     with suppress(CustodesError):

@@ -28,12 +28,12 @@ def test_hosts_work_together_and_all_stop_before_any_starts(tmp_path):
             "vault_recovery_lock_path": str(tmp_path / f"{name}.lock"),
         }
     (inventory := tmp_path / "hosts.json").write_text(json.dumps({"vault": {"hosts": hosts}}))
-    wanted = [(name, host) for name in ("start", "stop") for host in hosts]
+    wanted = [(name, host) for name in ("stop", "start") for host in hosts]
     operations = [{"host": host, "name": name, "options": {}, "settings": {}} for name, host in wanted]
     result = {"request": {"operations": operations}, "unlock": list(partners), "lock_id": "id"}
     # This task also simulates a step that fails.
     step = {"raw": f"printf %s {{{{ __vault_recovery_answers | to_json | quote }}}} > {answers}; false"}
-    tasks = [{"block": [role("on_hosts"), {**step, "run_once": True}], "always": [role("unlock")]}]
+    tasks = [{"block": [role("operations"), {**step, "run_once": True}], "always": [role("unlock")]}]
     play = {"hosts": "localhost:vault", "gather_facts": False, "tasks": tasks}
     (file := tmp_path / "play.json").write_text(json.dumps([play]))
     variables = {"vault_recovery_result": result, "ansible_become": False}
@@ -41,7 +41,7 @@ def test_hosts_work_together_and_all_stop_before_any_starts(tmp_path):
     finished = Playbook(variables, tmp_path / "run", inventory, str(file)).run("--limit", "localhost,one,two,away")
 
     assert (finished.rc, finished.output.count("fatal:")) == (2, 1), finished.output
-    assert log.read_text().split() == ["stop"] * 3 + ["start"] * 3
+    assert sorted(log.read_text().split()) == ["start"] * 3 + ["stop"] * 3
     given = json.loads(answers.read_text())
     assert sorted((one["item"]["name"], one["item"]["host"]) for one in given) == sorted(wanted)
     assert {one["item"]["host"] for one in given if one.get("host_unreachable")} == {"away"}

@@ -21,7 +21,8 @@ from pathlib import Path
 from .playbook import ROOT
 from .processes import LabError
 
-_CONTROL = re.compile(r"\x1b(\[[\d;?]*[A-Za-z]?|\(B)|\r")
+_CONTROL = re.compile(r"\x1b7.*?\x1b8|\x1b(\[[\d;?]*[A-Za-z]?|\(B)|\r")
+"""Everything that does not stay on the screen, including the live line of a kit."""
 
 
 @dataclass(frozen=True)
@@ -93,7 +94,9 @@ def type_command(
             echo = f"{answers[asked[-1]]}^M".strip() if asked else ""
             if is_waiting and not data and not echo.startswith(unanswered):
                 question = unanswered.rpartition("***\n")[2].rpartition("\n\n")[2]
-                pattern = next((one for one in answers if re.search(one, question)), None)
+                # In a kit, no banner separates a question from the plan above it.
+                parts = (question.rpartition("\n")[2], question)
+                pattern = next((one for part in parts for one in answers if re.search(one, part)), None)
                 if pattern is None or asked.count(pattern) == 5:
                     raise LabError(f"`{command}` stopped at a question that has no answer:\n{output[-5000:]}")
                 before_answer(pattern)

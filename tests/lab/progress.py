@@ -99,8 +99,8 @@ class Progress:
         def show(text: str) -> None:
             if self._verbose:
                 print(text, end="", flush=True)
-            elif tasks := re.findall(r"TASK \[(?:.* : )?(.*)\]", text):
-                self.now(tasks[-1])
+            elif tasks := re.findall(r"TASK \[(?:.* : )?(.*)\]|(\[\d/7\].*)", text):
+                self.now("".join(tasks[-1]))
 
         self.note(f"$ {command}")
         run = type_command(command, cwd, env, answers, show=show)

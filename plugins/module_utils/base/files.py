@@ -120,9 +120,11 @@ def sync_directory(directory: Name) -> None:
         os.fsync(opened.handle)
 
 
-def write_json(dest: Name, value: Mapping[str, Any], *, for_directory_owner: bool = False) -> None:
+def write_json(
+    dest: Name, value: Mapping[str, Any], *, for_directory_owner: bool = False, indent: int | None = 2
+) -> None:
     """Replace `dest` with this JSON object. Raises FileError, also if `read_json` would reject the content."""
-    data = (json.dumps(value, indent=2, sort_keys=True) + "\n").encode()
+    data = (json.dumps(value, indent=indent, sort_keys=True) + "\n").encode()
     try:
         load_json(decode_text(data, "strict"), surrogates=True)
     except ValueError as error:

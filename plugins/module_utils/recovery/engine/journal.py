@@ -188,7 +188,8 @@ class Journal:
 
     def _write(self) -> None:
         if self.writes:
-            write_json(self.directory / JOURNAL_FILE, self.dump())
+            # Each step writes the file, and an indent would turn off the fast encoder of the module json.
+            write_json(self.directory / JOURNAL_FILE, self.dump(), indent=None)
 
 
 def check_lock(lock: dict[str, Any] | None) -> None:
