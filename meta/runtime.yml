@@ -51,8 +51,6 @@ plugin_routing:
       action_plugin: ansible.builtin.normal
     _vault_configuration_info:
       action_plugin: ansible.builtin.normal
-    _vault_kit_record:
-      action_plugin: ansible.builtin.normal
     _vault_mounts_info:
       action_plugin: ansible.builtin.normal
     _vault_server_host:

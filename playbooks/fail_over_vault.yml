@@ -37,15 +37,22 @@
   hosts: localhost:vault:vault_site_b
   strategy: ansible.builtin.linear
   gather_facts: false
+  vars:
+    __custodes_keeps_code: true
   tasks:
-    - name: Make site B the active site
-      ansible.builtin.import_role:
-        name: custodes.security_dr.vault_recovery
-        tasks_from: failover
-      vars:
-        vault_recovery_failover:
-          to: b
-          confirm: "{{ vault_failover_confirm | default('') }}"
-          lost: "{{ vault_failover_lost | default([]) }}"
-          command: "{{ vault_failover_command | default('') }}"
-          directory: "{{ vault_failover_directory | default('vault-failover', true) }}"
+    - name: Change the site
+      block:
+        - name: Make site B the active site
+          ansible.builtin.import_role:
+            name: custodes.security_dr.vault_recovery
+            tasks_from: failover
+          vars:
+            vault_recovery_failover:
+              to: b
+              confirm: "{{ vault_failover_confirm | default('') }}"
+              lost: "{{ vault_failover_lost | default([]) }}"
+              command: "{{ vault_failover_command | default('') }}"
+              directory: "{{ vault_failover_directory | default('vault-failover', true) }}"
+      always:
+        - name: Clean up the hosts
+          ansible.builtin.import_tasks: tasks/remove_code.yml

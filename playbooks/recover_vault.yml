@@ -57,6 +57,8 @@
   hosts: "{{ ['localhost'] + [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list }}"
   strategy: ansible.builtin.linear
   gather_facts: false
+  vars:
+    __custodes_keeps_code: true
   tasks:
     - name: Run the recovery
       block:

@@ -42,8 +42,10 @@
       when: inventory_hostname == 'localhost'
 
     - name: Record in the store which cluster the kit describes
-      custodes.security_dr._vault_kit_record:
-        name: "{{ __save_servers_agent }}"
-        record: "{{ hostvars['localhost'].__save_servers_written.record }}"
+      custodes.security_dr._bundled:
+        module_name: _vault_kit_record
+        module_options:
+          name: "{{ __save_servers_agent }}"
+          record: "{{ hostvars['localhost'].__save_servers_written.record }}"
       become: true
       when: inventory_hostname in __save_servers_agents and hostvars['localhost'].__save_servers_written.record is defined

@@ -20,11 +20,13 @@
     __vault_protect_host_plan: "{{ __vault_takeover_plans[inventory_hostname] }}"
   block:
     - name: Read the settings of the server and of an installed agent
-      custodes.security_dr.vault_protection_host_info:
-        name: "{{ lookup('custodes.security_dr._agent_name') }}"
-        python: "{{ vault_snapshot_python | default(omit) }}"
-        service: "{{ __vault_takeover.nodes[inventory_hostname].service | default(omit, true) }}"
-        port: "{{ __vault_takeover.nodes[inventory_hostname].url | urlsplit('port') | default(omit, true) }}"
+      custodes.security_dr._bundled:
+        module_name: vault_protection_host_info
+        module_options:
+          name: "{{ lookup('custodes.security_dr._agent_name') }}"
+          python: "{{ vault_snapshot_python | default(omit) }}"
+          service: "{{ __vault_takeover.nodes[inventory_hostname].service | default(omit, true) }}"
+          port: "{{ __vault_takeover.nodes[inventory_hostname].url | urlsplit('port') | default(omit, true) }}"
       become: true
       register: __vault_snapshot_inspection
       no_log: true

@@ -47,7 +47,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_program import install_program
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import feed
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -69,7 +69,7 @@ _PLACEHOLDER = "new"
 """Stands for the parts of a login that does not exist yet."""
 
 
-class ActionModule(Action):
+class ActionModule(BundleAction):
     """See the module of the same name for documentation."""
 
     _variables: dict[str, Any]
@@ -214,8 +214,7 @@ class ActionModule(Action):
         return {"changed": False} if self._task.check_mode else self._call("roll_back", self._facts["files"])
 
     def _call(self, step: str, job: Mapping[str, Any]) -> Result:
-        options = {"step": step, "job": job}
-        return dict(self._execute_module("custodes.security_dr._vault_agent_host", options, task_vars=self._variables))
+        return self.call_module("_vault_agent_host", {"step": step, "job": job}, self._variables)
 
     @contextmanager
     def _upload(self, bundle: str) -> Iterator[Mapping[str, str]]:

@@ -14,7 +14,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.streams import open_large
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.large_files import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.saved_server import Entry, select
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
@@ -26,7 +26,7 @@ SPEC: dict[str, dict[str, Any]] = {
 }
 
 
-class ActionModule(Action):
+class ActionModule(BundleAction):
     """See the module of the same name for documentation."""
 
     _variables: dict[str, Any]
@@ -78,9 +78,8 @@ class ActionModule(Action):
             return self._call("apply", {"entries": entries, "uploads": uploads}) if entries else {}
 
     def _call(self, step: str, job: Mapping[str, Any]) -> Result:
-        module = "custodes.security_dr._vault_server_host"
         try:
-            return dict(self._execute_module(module, {"step": step, "job": job}, task_vars=self._variables))
+            return self.call_module("_vault_server_host", {"step": step, "job": job}, self._variables)
         except AnsibleError as error:
             return {"failed": True, "msg": str(error)}
 

@@ -17,7 +17,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.rebuild_host import RebuildHost
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 
 _DATA = {"path": "data_path"}
 _BACKUP = {**_DATA, "wait_timeout": "stop_timeout"}
@@ -55,7 +55,7 @@ state=$(systemctl show --property=LoadState -- {unit}) || exit
 """Requirements of ``systemctl stop UNIT``. With polkit, a user other than root may be allowed to stop the unit."""
 
 
-class ActionModule(hidden_command.ActionModule):
+class ActionModule(hidden_command.ActionModule, BundleAction):
     """See the module of the same name for documentation."""
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
@@ -69,6 +69,8 @@ class ActionModule(hidden_command.ActionModule):
             # The host is unreachable, or the password for become is missing.
             result = {"failed": True, "msg": str(error), "stop_problem": str(error)}
             result["unreachable"] = isinstance(error, AnsibleConnectionFailure)
+        if result.get("unreachable"):
+            self.forget_host(task_vars or {})
         answer = {
             key: value for key, value in result.items() if key not in ("failed", "msg", "exception", "unreachable")
         }
@@ -113,12 +115,15 @@ class ActionModule(hidden_command.ActionModule):
             for key, value in {**{option: host.get(key) for option, key in settings.items()}, **options}.items()
             if value not in (None, "")
         }
-        return {**self._execute_module(f"custodes.security_dr.{module}", options, task_vars=task_vars), **extra}
+        return {**self.call_module(module, options, task_vars or {}), **extra}
 
     def _rebuild(self, options: dict[str, Any], host: dict[str, Any], task_vars: dict[str, Any]) -> dict[str, Any]:
+        # Each task imports its action again, and only this operation needs the PKI's code.
+        from ansible_collections.custodes.security_dr.plugins.plugin_utils.rebuild_host import RebuildHost  # noqa: PLC0415
+
         def call(step: str, job: Mapping[str, Any]) -> dict[str, Any]:
             arguments = {"step": step, "job": job}
-            result = self._execute_module("custodes.security_dr._vault_server_host", arguments, task_vars=task_vars)
+            result = self.call_module("_vault_server_host", arguments, task_vars)
             return {name: value for name, value in result.items() if name != "invocation"}
 
         name, loader = self._task.delegate_to, self._task.get_loader()

@@ -46,6 +46,8 @@ class ActionModule(vault_recovery_request.ActionModule):
         except (AnsibleError, CustodesError) as error:
             result = {"failed": True, "msg": str(error)}
             result["host_unreachable"] = isinstance(error, AnsibleConnectionFailure)
+        if result.get("host_unreachable"):
+            self.forget_host(variables)
         ignored = ("failed", "msg", "exception", "unreachable", "invocation", "ansible_facts")
         answer = {key: value for key, value in result.items() if key not in ignored and not key.startswith("_")}
         if result.get("failed") or result.get("unreachable"):
@@ -67,9 +69,7 @@ class ActionModule(vault_recovery_request.ActionModule):
             options["token"] = _log_in(args["options"], options["url"], variables)
         given = {**args["host"], **options}
         given = {name: value for name, value in given.items() if value not in (None, "")}
-        result: dict[str, Any] = self._execute_module(
-            "custodes.security_dr.vault_site_node", given, task_vars=variables
-        )
+        result = self.call_module("vault_site_node", given, variables)
         if files := result.get("files"):
             try:
                 for file in files:

@@ -123,6 +123,14 @@ _VAULT_ADDRESSES = ("url", "urls", "nodes", "origin_urls", "leader_url")
 """Options that are addresses of nodes in every module that connects to Vault."""
 
 
+def _unwrap(options: dict[str, Any]) -> dict[str, Any]:
+    """Return the options of this module and those of Ansible, even if the module _bundled runs this module."""
+    if not options or not options.keys() >= {"module_options", "bundle"}:
+        return options
+    of_ansible = {name: value for name, value in options.items() if name.startswith("_")}
+    return {**options["module_options"], **of_ansible}
+
+
 class _TaskOptions(AnsibleModule):  # type: ignore[misc]
     """Read the options into `params` exactly as the task set them, without defaults, fallbacks and conversions.
 
@@ -190,6 +198,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
 
     @params.setter
     def params(self, options: dict[str, Any]) -> None:
+        options = _unwrap(options)
         self._params = options
         for name in self._normalizers.keys() & (options or {}).keys():
             try:
@@ -200,7 +209,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
 
     def _inspect_task_options(self) -> dict[str, Any]:
         """Return the options as the task set them. Mask the private ones, and fail if they have a YAML mistake."""
-        options: dict[str, Any] = _TaskOptions().params
+        options = _unwrap(_TaskOptions().params)
         self._is_inspected = True
         self.no_log_values.update(list_values([options.get(name) for name in self._private]))
         # Escaping changes a secret that has control characters. The escaped form must be masked too.

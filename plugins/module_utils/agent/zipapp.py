@@ -21,7 +21,7 @@ import subprocess
 import tokenize
 import zipfile
 import zlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
@@ -37,6 +37,7 @@ from ..base.untrusted import load_json
 # This import makes Ansible send the CLI and all its dependencies to the host with every module that imports
 # this file.
 from . import cli, pod
+from .sources import FileReader, collect_files
 
 PACKAGE = "custodes"
 MODE = 0o755
@@ -58,8 +59,6 @@ with tempfile.TemporaryDirectory(prefix="{PACKAGE}-") as directory:
     sys.exit(main(sys.argv[1:]))
 """
 
-FileReader = Callable[[str], bytes]
-
 # Compile to unchecked hash-based byte code (PEP 552), so that Python does not compare file modification times.
 _COMPILE = """
 import base64, importlib.util, json, marshal, sys
@@ -72,8 +71,6 @@ for path, text in json.load(sys.stdin).items():
 json.dump(compiled, sys.stdout)
 """
 _COMPILE_SECONDS = 60
-_RELATIVE_IMPORT = re.compile(r"from (\.+)([\w.]*) import (\((?:#.*\n|[^)#])*\)|.*)")
-"""Fits the formatted code of this package. Parsing all of it would take a second in each installation."""
 _PART_BYTES = 190_000
 
 
@@ -89,42 +86,7 @@ def read_package_file(path: str) -> bytes:
 
 def collect_sources(read: FileReader = read_package_file, entry: ModuleType = cli) -> dict[str, bytes]:
     """Return the entry module and its imports from this package, by path. A package's path is its __init__.py."""
-    files: dict[str, bytes] = {}
-    pending_modules = {tuple(entry.__name__.split(".")[-2:])}
-    while pending_modules:
-        name = pending_modules.pop()
-        for path in ("/".join(name) + ".py", "/".join((*name, "__init__.py"))):
-            try:
-                code = read(path)
-            except OSError:
-                continue
-            if path not in files:
-                files[path] = code
-                package = name if path.endswith("/__init__.py") else name[:-1]
-                pending_modules.update(_find_imports(code, package))
-                pending_modules.update(name[:length] for length in range(1, len(name)))
-            break
-    # zipimport needs an __init__.py in every package, but most packages in the repository do not have one.
-    for path in list(files):
-        for directory in _list_parents(path):
-            files.setdefault(f"{directory}__init__.py", b"")
-    return files
-
-
-def _list_parents(path: str) -> Iterator[str]:
-    parts = path.split("/")[:-1]
-    return ("".join(f"{part}/" for part in parts[:length]) for length in range(len(parts) + 1))
-
-
-def _find_imports(code: bytes, package: tuple[str, ...]) -> set[tuple[str, ...]]:
-    """Return a file's relative imports, including those inside functions. Some of the names may not be modules."""
-    imports: set[tuple[str, ...]] = set()
-    for dots, module, names in _RELATIVE_IMPORT.findall(code.decode()):
-        parent = package[: len(package) - len(dots) + 1]
-        base = (*parent, *module.split(".")) if module else parent
-        imports.add(base)
-        imports.update((*base, name) for name in re.findall(r"#.*|\bas \w+|(\w+)", names) if name)
-    return imports - {()}
+    return collect_files(read, {tuple(entry.__name__.split(".")[-2:])})
 
 
 def build(interpreter: str, read: FileReader = read_package_file, *, compiled: bool = True) -> bytes:

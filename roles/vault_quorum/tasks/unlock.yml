@@ -11,3 +11,7 @@
   connection: ssh
   become: true
   loop: "{{ vault_quorum_result.unlock | default([]) }}"
+
+- name: Clean up the hosts
+  ansible.builtin.import_tasks: ../../../playbooks/tasks/remove_code.yml
+  connection: ssh

@@ -1,0 +1,128 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Import the collection's code on a host from one ZIP file, and keep that file and its byte code between calls.
+
+The directory is only a cache. It can vanish at any time, because a call holds the ZIP file in its memory.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import marshal
+import os
+import sys
+import zipfile
+from contextlib import suppress
+from importlib.machinery import ModuleSpec
+from importlib.util import MAGIC_NUMBER
+from types import CodeType, ModuleType
+
+PREFIX = "/tmp/custodes-code-"  # noqa: S108 - Cache checks the owner
+PACKAGE = "ansible_collections.custodes.security_dr.plugins"
+_ARCHIVE = "code.zip"
+_ROOT = "/dev/null/custodes/"
+"""The start of each ``__file__``. No file can have such a path."""
+_CHECKSUM_BYTES = 32
+
+
+class Cache:
+    """A directory that only this user can access. Any other directory counts as empty, and gets no file."""
+
+    def __init__(self, path: str) -> None:
+        self._directory: int | None = None
+        with suppress(OSError):
+            os.mkdir(path, 0o700)
+        with suppress(OSError):
+            # All access uses this descriptor, so nobody can swap the directory after the check.
+            directory = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+            status = os.fstat(directory)
+            if status.st_uid == os.geteuid() and not status.st_mode & 0o077:
+                self._directory = directory
+            else:
+                os.close(directory)
+
+    def read(self, name: str) -> bytes:
+        """Return the content of a file, or b"" if the file is missing or a power loss has damaged it."""
+        try:
+            with open(name, "rb", opener=self._open) as file:
+                checksum = file.read(_CHECKSUM_BYTES)
+                content = file.read()
+        except OSError:
+            return b""
+        return content if hashlib.sha256(content).digest() == checksum else b""
+
+    def write(self, name: str, content: bytes) -> None:
+        """Keep a file if possible. Several inventory hosts can be one machine, and write simultaneously."""
+        partial = f"{name}.{os.getpid()}"
+        with suppress(OSError):
+            with open(partial, "wb", opener=self._open) as file:
+                file.write(hashlib.sha256(content).digest() + content)
+            os.replace(partial, name, src_dir_fd=self._directory, dst_dir_fd=self._directory)
+
+    def _open(self, name: str, flags: int) -> int:
+        if self._directory is None:
+            raise FileNotFoundError(name)
+        return os.open(name, flags, 0o600, dir_fd=self._directory)
+
+
+class Importer:
+    """A finder and loader for ``sys.meta_path``. Unlike zipimport, it keeps the byte code that it compiles."""
+
+    def __init__(self, archive: bytes, cache: Cache) -> None:
+        self._archive = zipfile.ZipFile(io.BytesIO(archive))
+        self._cache = cache
+        self._paths = {_name_module(path): _ROOT + path for path in self._archive.namelist()}
+
+    def find_spec(self, name: str, *_search: object) -> ModuleSpec | None:
+        """Return how to load a module, or None if the bundle lacks it."""
+        path = self._paths.get(name)
+        if path is None:
+            return None
+        spec = ModuleSpec(name, self, origin=path, is_package=path.endswith("/__init__.py"))  # type: ignore[arg-type]
+        spec.has_location = True
+        return spec
+
+    def create_module(self, _spec: ModuleSpec) -> None:
+        """Let Python create the module."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Run the code of a module."""
+        exec(self._load_code(module.__name__), vars(module))  # noqa: S102 - the job of a loader
+
+    def get_data(self, path: str) -> bytes:
+        """Return a file, from which a host builds the agent. Raises OSError."""
+        try:
+            return self._archive.read(path.removeprefix(_ROOT))
+        except KeyError:
+            raise FileNotFoundError(path) from None
+
+    def get_source(self, name: str) -> str:
+        """Return the source of a module. Tracebacks use it too."""
+        return self.get_data(self._paths[name]).decode()
+
+    def _load_code(self, name: str) -> CodeType:
+        file_name = f"{name}.{MAGIC_NUMBER.hex()}.{sys.flags.optimize}"
+        if cached := self._cache.read(file_name):
+            code: CodeType = marshal.loads(cached)  # noqa: S302 - only this user can have written it
+        else:
+            code = compile(self.get_source(name), self._paths[name], "exec", dont_inherit=True)
+            self._cache.write(file_name, marshal.dumps(code))
+        return code
+
+
+def _name_module(path: str) -> str:
+    name = path.removesuffix(".py").removesuffix("/__init__")
+    return f"{PACKAGE}.{name.replace('/', '.')}"
+
+
+def open_bundle(sha256: str, sent: bytes, prefix: str = PREFIX) -> Importer | None:
+    """Return the importer of the `sent` ZIP file, or else of the kept one. None if that file lacks the checksum."""
+    cache = Cache(f"{prefix}{os.geteuid()}-{sha256[:24]}")
+    archive = sent or cache.read(_ARCHIVE)
+    if hashlib.sha256(archive).hexdigest() != sha256:
+        return None
+    if sent:
+        cache.write(_ARCHIVE, sent)
+    return Importer(archive, cache)
