@@ -13,7 +13,7 @@ def role(file):
     return {"import_role": {"name": "custodes.security_dr.vault_recovery", "tasks_from": file}}
 
 
-def test_hosts_work_together_and_all_stop_before_any_starts(tmp_path):
+def test_hosts_work_together_and_the_controller_works_for_one_outside_the_play(tmp_path):
     log, answers = tmp_path / "log", tmp_path / "answers.json"
     # Each stop waits for the next one, so they end only if they run simultaneously.
     partners = {"one": "two", "two": "left-out", "left-out": "one"}
