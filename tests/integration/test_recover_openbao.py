@@ -167,6 +167,6 @@ def test_wrong_static_key_is_refused_before_the_restore(start: Callable[..., Ori
     cluster.configure(seal={"static": {"current_key_id": "k1", "current_key": "22" * 32}})
     cluster.wipe_and_start()
     failed = Recovery.of(origin, tmp_path).run()
-    assert "Seal: static, key ID k1" in failed.flat_output
+    assert "Seal: static, key ID k1" in failed.record["plan"]
     assert (failed.code, failed.record["restore"]) == (Code.OTHER_SEAL_KEY, None), failed.output
     assert cluster.nodes[0].health() == 200

@@ -228,7 +228,7 @@ def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> Non
 def test_the_result_repeats_the_warning_about_a_misspelled_variable(total):
     [warning] = total.finished.record["variable_warnings"]
     assert "vault_recover_snapshot" in warning
-    assert warning in total.finished.output.splitlines()
+    assert warning in total.finished.flat_output.partition("has served secrets")[2]
 
 
 def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:

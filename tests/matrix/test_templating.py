@@ -108,7 +108,7 @@ def test_braces_stay_text_from_the_assessment_to_the_recovery(tmp_path):
         failed = operator.run_in_kit("recover_vault")
         assert f"host{BRACES}" in failed.output.partition("fatal:")[2]
         check(recovered := operator.run_in_kit("recover_vault", vault_recovery_force_unlock=holder["id"]))
-        assert f"(cluster manifest{BRACES})" in recovered.output
+        assert f"Recover manifest{BRACES} onto" in recovered.output
         assert f"mount{BRACES}/" in admin.read("sys/mounts")["data"]
     files = [file for file in tmp_path.rglob("*") if file.is_file()]
     assert [file for file in files if RENDERED.encode() in file.read_bytes()] == []

@@ -76,7 +76,7 @@ def test_without_a_terminal_the_old_kit_takes_over_and_is_then_current(world, lo
     finished = check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
     checks.assert_serves(world, "first", verify=True)
     assert finished.record["moved_to"] == [MOVED]
-    assert finished.output.rindex(OLD) > finished.output.index("Install the agent")
+    assert OLD in finished.flat_output.partition("has served secrets")[2]
     assert "The log archive is now off" in " ".join(finished.output.split())
     assert f"{MOVED}, which now gets NO BACKUPS" in " ".join(finished.output.split())
     assert "Replace your copies" not in " ".join(finished.output.split())

@@ -36,7 +36,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sa
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import rewrite_boot
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.rewrite import (
     NewHost,
-    describe_plan,
     list_todo,
     plan_hosts,
 )
@@ -219,7 +218,7 @@ def test_any_other_path_is_reported(host, setting, name):
     saved = host.save(**setting)
     (gap,) = saved["gaps"]
     assert f"{host.root}/{name}" in gap["text"]
-    assert gap["text"] in describe_plan(plan(saved))[-1]
+    assert gap["text"] in plan(saved)["todo"]
     assert bool(plan(saved, is_seal_lost=True)["todo"]) == (name != "hsm.so")
 
 

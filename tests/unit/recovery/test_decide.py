@@ -88,7 +88,10 @@ def walk(changes, cluster, faults=()):
         (
             {**NO_HOSTS, "store": {"age_recipients": []}, "key_threshold": 1, "origin_urls": ["old"]},
             [],
-            f"ask_age_key choose inspect lock plan ask_key_shares query_origin check_risks initialize restore {VERIFY}",
+            (
+                "ask_age_key choose inspect lock plan check_risks_without_shares ask_key_shares query_origin "
+                f"check_risks initialize restore {VERIFY}"
+            ),
         ),
         (
             {"action": "verify", "restarted": True, "fault": MISSED_KEYS, "dynamic_canaries": ["db"]},

@@ -249,3 +249,24 @@ def test_a_wrong_login_path_stops_the_recovery_before_a_host_is_changed(start, t
     write_archive(snapshot, [("sys/expire/id/auth/approle/login/h1", b"lease")])
     context.state["chosen"].update(path=str(snapshot), sha256=verify_file(snapshot).sha256)
     assert "auth/approle/login" in advance(context)
+
+
+@pytest.mark.parametrize("has_program", [True, False])
+def test_one_plan_comes_before_the_first_question(start, has_program):
+    with Path(sys.executable).open("rb") as file:
+        lacks_program = {"machine": identify(file)["machine"], "large_files": []}
+    context, screen = start(answer(**({} if has_program else lacks_program))), []
+    context.state["chosen"]["passport"]["sealed_namespaces"] = 1
+    replies = {"seal": "yes", "binary": sys.executable, "takeover": "takeover"}
+
+    def ask(question):
+        screen.append("QUESTION")
+        return replies[question["name"]]
+
+    context.terminal = Terminal(screen.append, screen.append, ask=ask)
+    assert procedures.advance(context, 2)["request"]["step"] == "install_servers"
+    plan, _question, rest = " ".join(screen).partition("QUESTION")
+    for fact in ("1 blank host", "one.snap", "writes are lost", "as on old", "own seal: 1", "In a rehearsal"):
+        assert (plan.count(fact), fact in rest) == (1, False), screen
+    assert (" The program is " in rest) is not has_program
+    assert "/vault.hcl" not in plan + rest

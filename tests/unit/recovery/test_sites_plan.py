@@ -132,8 +132,8 @@ def test_reachable_old_hosts_are_stopped_and_the_others_are_blocked(sites):
 
     assert pick(plan, "to_stop", "to_block") == [["a2"], ["a1"]]
     assert type(plan.case) is (Promote if plan.follows else RestoreStaged)
-    assert "database passwords" in describe(plan, "b", "1 min")[-1]
-    assert "WARNING: site B will have 2 voters" in " ".join(describe(plan, "b", "1 min"))
+    assert "database passwords" in describe(plan, "b", "1 min")[-1].text
+    assert "WARNING: site B will have 2 voters" in " ".join(map(": ".join, describe(plan, "b", "1 min")))
 
 
 def test_the_newest_staged_snapshot_is_chosen():

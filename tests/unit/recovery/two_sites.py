@@ -120,4 +120,4 @@ class TwoSites:
 
     @property
     def output(self):
-        return "\n".join(self.lines)
+        return " ".join(" ".join(self.lines).split())

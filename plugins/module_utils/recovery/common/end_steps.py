@@ -16,6 +16,7 @@ from ..report.record import RECOVERED
 from ..report.summary import result_lines
 from .lock_steps import unlock
 from .newer_command import build_command
+from .one_plan import OnePlan
 from .result import build_outcome
 
 
@@ -42,8 +43,9 @@ def end_run(context: Context, status: str, problem: str | None = None, title: st
     settings = context.settings
     now = datetime.now(timezone.utc)
     command = build_command(context) if status == RECOVERED else ""
+    plan = context.journal.get(OnePlan).list_lines()
     run_result = RunResult(
-        status, settings.rto, settings.rpo, problem, title, settings.versions, command, settings.variable_warnings
+        status, settings.rto, settings.rpo, problem, title, settings.versions, command, settings.variable_warnings, plan
     )
     result = write_record(context.journal, run_result, now)
     if not context.run.check_mode:

@@ -7,32 +7,32 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from ...report.model import Fact
 from ...vault.sites import get_other
 from .cases import AlreadyActive, RestoreStaged, promotes_copy, takes_last_snapshot
 from .plan import SitePlan
 from .sites import name_site
 
 
-def describe(plan: SitePlan, to: str, age: str) -> list[str]:
-    """Return the plan as lines for the terminal. `age` is that of the staged snapshot."""
+def describe(plan: SitePlan, to: str, age: str) -> list[Fact]:
+    """Return the facts of the plan. `age` is that of the staged snapshot."""
     site = name_site(to)
     old_site = name_site(get_other(to))
     steps = _list_steps(plan, site, old_site, age)
-    numbered = [f"  {number}. {step}" for number, step in enumerate(steps, 1)]
-    warnings = [f"WARNING: {warning}" for warning in _list_warnings(plan, site, old_site)]
-    return [_describe_kind(plan, site, old_site), *numbered, *warnings]
+    numbered = [Fact(f"Step {number}", step) for number, step in enumerate(steps, 1)]
+    warnings = [Fact("WARNING", warning) for warning in _list_warnings(plan, site, old_site)]
+    return [Fact("Data", _describe_kind(plan, site, old_site)), *numbered, *warnings]
 
 
 def _describe_kind(plan: SitePlan, site: str, old_site: str) -> str:
     if isinstance(plan.case, AlreadyActive):
         return f"The active site stays {site}."
-    goal = f"Make {site} the active site."
     if not plan.case.is_planned:
         loss = "that had not reached it" if plan.follows else "since the snapshot"
-        return f"{goal} UNPLANNED, because {old_site} has no leader. The writes {loss} are lost."
+        return f"UNPLANNED, because {old_site} has no leader. The writes {loss} are lost."
     promise = f"{site} gets every write of {old_site}" if plan.returned else "no acknowledged write is lost"
     pause = "one election" if plan.follows else "the restore"
-    return f"{goal} PLANNED: {promise}, and the clients wait for {pause}."
+    return f"PLANNED: {promise}, and the clients wait for {pause}."
 
 
 def _list_steps(plan: SitePlan, site: str, old_site: str, age: str) -> Iterator[str]:

@@ -11,10 +11,12 @@ from typing import Any
 from ...base.errors import RecoveryError
 from ...base.paths import make_directory
 from ...catalog.request import Kind
+from ...node.check_results import PASSED
+from ...report.model import Fact
 from ...vault import voters
 from ...vault.health import read_autopilot
 from ...vault.products import OPENBAO, VAULT
-from ..common import lock_steps
+from ..common import lock_steps, one_plan
 from ..common.login_check import login_problems
 from ..engine.context import Context
 from ..engine.facts import Failover
@@ -97,12 +99,13 @@ def plan(context: Context) -> None:
     context.run.seal_type = found.seal_type
     context.run.key_threshold = found.key_threshold if _unseals_nodes(sites, found) else 0
     progress.needs_age_key = asks_for_age_key(context)
-    lines = describe(found, settings.failover_to, describe_age(get_staged_age(context)))
-    lines += describe_choice(context)
+    facts = describe(found, settings.failover_to, describe_age(get_staged_age(context)))
+    facts += one_plan.label("Data", describe_choice(context))
     for member in sites.target:
         seal = member.report["seal"]
-        lines.append(f"Seal key on {member.name}: {seal['result']}. {seal['detail']}")
-    context.say(lines)
+        label = one_plan.DETAIL if seal["result"] == PASSED else "Seal"
+        facts.append(Fact(label, f"Seal key on {member.name}: {seal['result']}. {seal['detail']}"))
+    one_plan.show(context, f"Make {sites.site} the active site", facts)
 
 
 def _check_cluster(context: Context) -> bool:

@@ -10,13 +10,15 @@ from datetime import datetime
 from typing import Any
 
 from ...base.errors import CustodesError, QuorumError
+from ...report.model import Fact
 from ...vault.client import VaultClient
-from ..common import lock_steps
+from ..common import lock_steps, one_plan
 from ..common.address_check import check_addresses
 from ..common.login_check import login_problems
 from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes
 from ..engine.run import Operation
+from ..report.summary import CAUTION
 from . import pods
 from .observation import check_quorum
 from .plan import NOTHING, RECOVER, Plan
@@ -94,16 +96,17 @@ def plan(context: Context) -> None:
         # Survivors that an earlier run has stopped do not report their threshold.
         run.key_threshold = found.key_threshold or 1
     context.save({"product": found.product or context.state.get("product")})
-    context.say(_describe_plan(found))
+    one_plan.show(context, "Recover the quorum", _describe_plan(found))
 
 
-def _describe_plan(found: Plan) -> list[str]:
+def _describe_plan(found: Plan) -> list[Fact]:
     to_reset = ", ".join(found.to_reset) or "none, because they are empty or unreachable"
     to_rejoin = ", ".join(found.to_rejoin) or "none, because their hosts are unreachable"
-    lines = [f"Move the data aside on these lost nodes: {to_reset}"]
+    steps = [f"Move the data aside on these lost nodes: {to_reset}"]
     if found.action == RECOVER:
-        lines.append(f"Create a cluster of these survivors: {', '.join(found.survivors)}")
-    return [*lines, *found.follow_ups, f"Rejoin these lost nodes: {to_rejoin}"]
+        steps.append(f"Create a cluster of these survivors: {', '.join(found.survivors)}")
+    steps.append(f"Rejoin these lost nodes: {to_rejoin}")
+    return one_plan.label("Nodes", steps) + one_plan.label(CAUTION, found.follow_ups)
 
 
 def count_key_shares(context: Context) -> None:

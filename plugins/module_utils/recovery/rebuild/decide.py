@@ -14,6 +14,7 @@ from ..restore import lease_steps
 from ..restore.decide import RESTORE
 from ..restore.progress import RestoreRun
 from ..restore.steps import Step as RestoreStep
+from . import questions
 from .progress import KitRun, NamespaceRun, RebuildRun
 from .steps import Step
 from .takeover_steps import has_built_hosts
@@ -27,6 +28,8 @@ def decide(context: Context) -> BaseStep | None:
     if step is RestoreStep.INSPECT:
         steps = _before_pods(context) if context.journal.get(NamespaceRun).kit else _before_restore(context)
         return next(skip_passed(steps, context.run.done), step)
+    if step is RestoreStep.LOCK and Step.CHECK_RISKS_EARLY.code not in context.run.done:
+        return next(skip_passed(_before_lock(context), context.run.done), step)
     if step is RestoreStep.CHECK_BACKUPS and _moves_backups(context) and has_built_hosts(context):
         # The takeover brings the note of the restore, which saves a module on each host.
         step = RestoreStep.WAIT_REDUNDANT
@@ -47,35 +50,46 @@ def _before_restore(context: Context) -> Iterator[Step]:
     progress = context.journal.get(RebuildRun)
     if progress.reports:
         yield Step.PREPARE_SERVERS
-        if progress.installs:
-            yield Step.ASK_FOR_PLAN
-            yield Step.PLAN_SERVERS
-        yield Step.ASK_PURPOSE
+    if not progress.installs:
+        return
+    if questions.list_for_plan(context):
+        yield from (Step.PREVIEW_SERVERS, Step.ASK_FOR_PLAN)
+    yield from (Step.PLAN_SERVERS, Step.ASK_PURPOSE)
     if _moves_backups(context):
         yield Step.ASK_TAKEOVER_KEYS
-    if progress.reports and not context.run.check_mode:
+    if not context.run.check_mode:
         yield Step.ASK_SERVER_SECRETS
-    if progress.installs:
-        yield from _build(context, Step.INSTALL_SERVERS, Step.START_SERVERS)
+    yield from _build(context, Step.INSTALL_SERVERS, Step.START_SERVERS)
 
 
 def _before_pods(context: Context) -> Iterator[Step]:
     progress = context.journal.get(NamespaceRun)
     # After a failed installation, the operator may have deployed the server in another way.
     was_interrupted = context.state.get("rebuild", {}).get("is_installing") and progress.is_unfinished
-    installs = progress.missing_urls or was_interrupted
-    if installs:
+    if progress.missing_urls or was_interrupted:
         yield Step.PLAN_RELEASE
         if not context.run.check_mode:
-            yield Step.ASK_TO_INSTALL
-    if not context.run.check_mode:
-        yield Step.ASK_PURPOSE
-    if _moves_backups(context):
-        yield Step.ASK_TAKEOVER_KEYS
-    if installs:
+            yield from (Step.ASK_TO_INSTALL, Step.ASK_PURPOSE)
+        if _moves_backups(context):
+            yield Step.ASK_TAKEOVER_KEYS
         yield from _build(context, Step.INSTALL_RELEASE, Step.AWAIT_PODS)
     elif "rebuild" in context.state and not context.journal.may_have_changed_nodes():
         yield Step.AWAIT_PODS
+
+
+def _before_lock(context: Context) -> Iterator[Step]:
+    """Yield the questions of a run that builds no server. The lock needs the purpose: a rehearsal locks no store."""
+    is_real = not context.run.check_mode
+    has_built_servers = bool(context.journal.get(RebuildRun).reports)
+    needs_purpose = has_built_servers or (context.journal.get(NamespaceRun).kit and is_real)
+    if needs_purpose or _moves_backups(context):
+        yield Step.PREVIEW_NODES
+    if needs_purpose:
+        yield Step.ASK_PURPOSE_OF_NODES
+    if _moves_backups(context):
+        yield Step.ASK_KEYS_FOR_NODES
+    if has_built_servers and is_real:
+        yield Step.ASK_SECRETS_FOR_NODES
 
 
 def _build(context: Context, *changes: Step) -> Iterator[Step]:

@@ -22,6 +22,7 @@ from ...net.kubernetes_objects import get_field, get_phase
 from ...snapshot.passport import get_passport
 from ...vault.cluster import wait_for
 from ...vault.statefulset import make_kubectl, pin_context
+from ..common.one_plan import label
 from ..engine.context import Context
 from ..engine.settings import Settings
 from . import plan_steps, questions
@@ -92,7 +93,7 @@ def plan(context: Context) -> None:
         context.run.seal_type = "shamir"
         context.run.key_threshold = get_passport(context.state["chosen"])["threshold"]
     moved = _render_moved(context) if shutil.which("helm") else None
-    context.say(context.clean(list(_iter_plan(context, moved))))
+    plan_steps.show(context, _locate(kubectl), label("Pods", _iter_plan(context, moved)))
     for warning in progress.warnings:
         context.warn(f"When protect_vault saved the release, it reported: {warning}")
     if problems := " ".join(_iter_problems(context, moved)):
@@ -130,20 +131,17 @@ def _look_up(kubectl: Kubectl, name: str) -> Any:
 
 
 def _iter_plan(context: Context, moved: MovedRelease | None) -> Iterator[str]:
-    progress, kubectl = context.journal.get(NamespaceRun), _get_kubectl(context)
-    yield f"Plan for {_locate(kubectl)}:"
+    progress = context.journal.get(NamespaceRun)
     if progress.creates_namespace and not progress.needs:
-        yield "  - Create the namespace."
-    yield f"  - Install the Helm release {progress.release} from the kit: {progress.chart}, its values, and no hooks."
+        yield "Create the namespace."
+    yield f"Install the Helm release {progress.release} from the kit: {progress.chart}, its values, and no hooks."
     if moved and not context.takes_over:
         omitted = ", ".join(moved.list_omitted()) or "no object"
-        yield f"  - In a rehearsal, keep the Services internal, and omit {omitted}."
+        yield f"In a rehearsal, keep the Services internal, and omit {omitted}."
     if moved and context.takes_over is not False and (shared := ", ".join(moved.list_cluster_wide())):
-        yield f"  - In a takeover, take these objects from the release in {moved.source}, if it has them: {shared}."
-    yield f"  - {plan_steps.describe_restore(context)}"
+        yield f"In a takeover, take these objects from the release in {moved.source}, if it has them: {shared}."
     if progress.cronjob_needs:
-        yield f"  - For the backups, you must bring {', '.join(progress.cronjob_needs)}."
-    yield from plan_steps.iter_purposes(context)
+        yield f"For the backups, you must bring {', '.join(progress.cronjob_needs)}."
 
 
 def _iter_problems(context: Context, moved: MovedRelease | None) -> Iterator[str]:

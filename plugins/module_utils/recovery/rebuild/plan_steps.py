@@ -6,8 +6,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping
-from datetime import datetime, timezone
+from collections.abc import Iterable, Iterator, Mapping
 
 from ...backup.server_files import download
 from ...base.errors import RecoveryError, StoreError
@@ -15,12 +14,14 @@ from ...node.blank_host import HostState
 from ...node.check_results import FAILED
 from ...node.origin_query import query_nodes
 from ...node.saved_server import Entry, select
+from ...report.model import Fact
 from ...snapshot.passport import get_passport
 from ...vault.route import open_socket
+from ..common import one_plan
 from ..engine.context import Context
 from ..restore import escrow_steps, preflight_steps
 from ..restore.origin import check_origin
-from ..restore.plan_summary import describe_log
+from ..restore.plan_summary import count_nodes, iter_data, name_recovery
 from ..restore.progress import RestoreRun
 from ..restore.requirements import FREE_SPACE_FACTOR, Source
 from ..restore.risks import check_key_shares, find_risks
@@ -28,11 +29,11 @@ from ..restore.snapshot_choice import make_downloads
 from . import questions
 from .program import choose_programs, find_program_problem, read_binary
 from .progress import NamespaceRun, RebuildRun
-from .rewrite import HostPlan, describe_plan, list_old_urls
+from .rewrite import HostPlan, describe_plan, list_notes, list_old_urls
 from .survey import PROBE_SECONDS, plan_servers
 
-_TAKEOVER = "the new nodes write their snapshots to production's store, and the kit then describes them."
-_REHEARSAL = "the store and the kit stay as they are, and the new cluster has no backups."
+_TAKEOVER = "the new nodes back up to production's store, and the kit is updated."
+_REHEARSAL = "store and kit stay as they are, and the cluster has no backups."
 
 
 def prepare(context: Context) -> None:
@@ -111,6 +112,22 @@ def _find_program_problem(progress: RebuildRun, version: str) -> str:
     return ""
 
 
+def preview(context: Context) -> None:
+    """Show the plan before the questions about the seal and the program. Their answers add to it."""
+    progress = context.journal.get(RebuildRun)
+    if progress.program_problem:
+        progress.plans = plan_servers(progress, is_seal_lost=questions.is_seal_lost(context))
+        show(context, count_nodes(context, "blank host"), _iter_plan(context))
+    else:
+        plan(context)
+
+
+def preview_nodes(context: Context) -> None:
+    """Show the plan for servers that already run, before the questions of a takeover."""
+    preflight_steps.preview(context)
+    one_plan.add(context, _iter_purposes(context))
+
+
 def plan(context: Context) -> None:
     """Plan the server of each host, and show the plan."""
     progress = context.journal.get(RebuildRun)
@@ -124,7 +141,14 @@ def plan(context: Context) -> None:
         context.run.key_threshold = get_passport(context.state["chosen"])["threshold"]
     elif is_seal_lost:
         _find_escrow(context)
-    context.say(context.clean(["Plan for the blank hosts:", *_iter_plan(context)]))
+    show(context, count_nodes(context, "blank host"), _iter_plan(context))
+
+
+def show(context: Context, target: str, facts: Iterable[Fact]) -> None:
+    """Show the plan of a run that builds its servers."""
+    one_plan.show(context, name_recovery(context, target), [*iter_data(context), *facts])
+    preflight_steps.show_risks(context, find_risks(context.state["chosen"], {}, {}, time.time()))
+    one_plan.add(context, _iter_purposes(context))
 
 
 def settle_programs(context: Context, plans: Mapping[str, HostPlan], wanted_version: str, data_bytes: int) -> None:
@@ -172,44 +196,45 @@ def _find_escrow(context: Context) -> None:
         )
 
 
-def iter_installations(progress: RebuildRun) -> Iterator[str]:
-    """Yield the plan's lines about the server of each host."""
+def iter_installations(context: Context) -> Iterator[Fact]:
+    """Yield the facts about the new servers. Hosts with the same program share a line."""
+    progress = context.journal.get(RebuildRun)
+    by_program: dict[str, list[HostPlan]] = {}
     for planned in progress.plans.values():
-        first, *details = describe_plan(planned)
-        yield f"  - {first}"
-        yield from (f"    {line}" for line in details)
+        saved = f"{planned['server']['product']} {planned['server']['version']}".strip()
+        by_program.setdefault("the program that you name" if progress.program_problem else saved, []).append(planned)
+    for program, plans in by_program.items():
+        hosts = ", ".join(planned["node_id"] for planned in plans)
+        sources = ", ".join(planned["source"] for planned in plans)
+        yield Fact("Hosts", f"Install {program} on {hosts}, as on {sources}.")
+    for planned in progress.plans.values():
+        yield from one_plan.label("Hosts", list_notes(planned))
+        yield from one_plan.label("Later", planned["todo"])
+        yield from one_plan.label(one_plan.DETAIL, describe_plan(planned))
+    if needs := [need["description"] for need in questions.list_open_needs(progress)]:
+        yield Fact("Needs", f"You must enter {'; '.join(needs)}.")
 
 
-def _iter_plan(context: Context) -> Iterator[str]:
-    progress, chosen = context.journal.get(RebuildRun), context.state["chosen"]
-    yield from iter_installations(progress)
+def _iter_plan(context: Context) -> Iterator[Fact]:
+    progress = context.journal.get(RebuildRun)
+    yield from iter_installations(context)
     if uncertified := ", ".join(progress.list_uncertified()):
-        yield f"  - Create private keys on {uncertified}, and start behind a temporary CA."
-    yield f"  - {describe_restore(context)}"
-    yield from (f"    {line}" for line in describe_log(chosen, datetime.now(timezone.utc)))
-    if uncertified and progress.own_pki and context.takes_over is not False:
-        yield f"  - In a takeover, offer to let the mount {progress.own_pki['mount']} sign their certificates."
-    for need in questions.list_open_needs(progress):
-        yield f"  - You must enter {need['description']}."
-    yield from iter_purposes(context)
+        text = f"Create private keys on {uncertified}, and start behind a temporary CA."
+        if progress.own_pki and context.takes_over is not False:
+            text += f" In a takeover, the mount {progress.own_pki['mount']} can sign their certificates."
+        yield Fact("TLS", text)
     if context.takes_over is None:
-        yield "Without a terminal, the run is a rehearsal, unless vault_recovery_takeover is true."
+        yield Fact(
+            one_plan.DETAIL, "Without a terminal, the run is a rehearsal, unless vault_recovery_takeover is true."
+        )
 
 
-def describe_restore(context: Context) -> str:
-    """Return the plan's line about the snapshot."""
-    chosen = context.state["chosen"]
-    line = f"Restore {chosen.get('name') or chosen['path']}, taken {chosen.get('taken_at') or 'at an unknown time'}"
-    if replay := chosen.get("replay"):
-        line += f", with the log until {replay['recovered_to']}"
-    return f"{line}."
-
-
-def iter_purposes(context: Context) -> Iterator[str]:
-    """Yield the plan's lines about a purpose that is still open."""
+def _iter_purposes(context: Context) -> Iterator[Fact]:
     if context.takes_over is None:
-        yield f"In a takeover, {_TAKEOVER}"
-        yield f"In a rehearsal, {_REHEARSAL}"
+        yield Fact("Purpose", f"In a takeover, {_TAKEOVER}")
+        yield Fact("Purpose", f"In a rehearsal, {_REHEARSAL}")
+    else:
+        yield Fact("Purpose", f"TAKEOVER: {_TAKEOVER}" if context.takes_over else f"REHEARSAL: {_REHEARSAL}")
 
 
 def note_purpose(context: Context) -> None:
@@ -224,12 +249,11 @@ def note_purpose(context: Context) -> None:
             "Cannot take over: the new hosts reach the source cluster, which still runs. Two clusters must not write "
             "to one store. Stop the source cluster, or choose a rehearsal."
         )
-    if context.takes_over:
-        context.say([f"This run is a TAKEOVER: {_TAKEOVER}"])
-    elif context.takes_over is None:
-        context.say(["This run does not start the backups, because vault_recovery_takeover is not set."])
+    if context.settings.takeover is None and not questions.has_typed_purpose(context):
+        outcome = "does not start the backups" if context.takes_over is None else "is a REHEARSAL"
+        one_plan.add(context, [Fact("Purpose", f"This run {outcome}, because vault_recovery_takeover is not set.")])
     else:
-        context.say([f"This run is a REHEARSAL: {_REHEARSAL}"])
+        one_plan.add(context, [fact._replace(label=one_plan.DETAIL) for fact in _iter_purposes(context)])
 
 
 def check_secrets(context: Context) -> None:
@@ -246,6 +270,8 @@ def check_secrets(context: Context) -> None:
 def check_risks(context: Context) -> None:
     """Judge the risks that need no node. The restore shows the others."""
     chosen = context.state["chosen"]
+    # The key shares may have selected an escrow snapshot, and with it an older state.
+    one_plan.add(context, iter_data(context))
     preflight_steps.count_key_shares(context)
     risks = [*find_risks(chosen, {}, {}, time.time()), *check_key_shares(chosen, context.settings.shares)]
-    preflight_steps.judge_risks(context, [risk for risk in risks if risk.stops or context.run.check_mode])
+    preflight_steps.judge_risks(context, risks)

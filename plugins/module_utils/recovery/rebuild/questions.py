@@ -157,6 +157,11 @@ def is_takeover(context: Context) -> bool | None:
     return None if answer is None and context.run.kubernetes else answer == _TAKEOVER
 
 
+def has_typed_purpose(context: Context) -> bool:
+    """Return whether the operator has answered the question of `list_for_purpose`."""
+    return context.settings.typed.get(_TAKEOVER) is not None
+
+
 def get_pki_token(context: Context) -> str:
     """Return the token with which the restored cluster signs, or ""."""
     return str(context.settings.pki_token or context.settings.typed.get(PKI_TOKEN) or "").strip()

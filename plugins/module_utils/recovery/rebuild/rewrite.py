@@ -103,19 +103,20 @@ def has_seal(saved: Mapping[str, SavedServer]) -> bool:
 
 
 def describe_plan(plan: HostPlan) -> list[str]:
-    """Return the lines that tell the operator what the host gets."""
+    """Return the details of what the host gets."""
     server = plan["server"]
     files = [entry["path"] for entry in server["entries"] if entry["kind"] not in _UNLISTED_KINDS]
-    authorities = dict.fromkeys(entry["path"] for entry in select(server["entries"], "system_ca"))
-    program = f"{server['product']} {server['version']}".strip()
+    host, user = plan["node_id"], server["account"]["name"]
     return [
-        f"Install {program} on {plan['node_id']} as on {plan['source']}, with the address {plan['api_url']}.",
-        f"Unit {server['service']}, user {server['account']['name']}, data in {server['data_path']}.",
-        f"Files: {', '.join(files)}.",
-        *(f"Add the saved CA of {path} to the system's trust store." for path in authorities),
-        *plan["notes"],
-        *(f"Left to do: {text}" for text in plan["todo"]),
+        f"{host}: address {plan['api_url']}, unit {server['service']}, user {user}, data in {server['data_path']}.",
+        f"Files on {host}: {', '.join(files)}.",
     ]
+
+
+def list_notes(plan: HostPlan) -> list[str]:
+    """Return the changes that the operator may not expect."""
+    paths = [entry["path"] for entry in select(plan["server"]["entries"], "system_ca")]
+    return [*(f"Add the saved CA of {path} to the system's trust store." for path in paths), *plan["notes"]]
 
 
 def get_raft_address(plan: HostPlan) -> str:

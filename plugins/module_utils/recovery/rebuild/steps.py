@@ -17,6 +17,7 @@ class Step(BaseStep):
     CHECK_KIT = Work(1, kit_steps.check)
     ASK_OLD_KIT = Work(1, kit_steps.check_consent, Interview(kit_steps.list_questions))
     PREPARE_SERVERS = Work(2, plan_steps.prepare, title="Download the saved programs")
+    PREVIEW_SERVERS = Work(2, plan_steps.preview)
     ASK_FOR_PLAN = Work(2, need=Interview(questions.list_for_plan))
     PLAN_SERVERS = Work(2, plan_steps.plan)
     PLAN_RELEASE = Work(2, namespace_steps.plan)
@@ -39,6 +40,11 @@ class Step(BaseStep):
     START_SERVERS = Work(2, host_steps.note_start, OnHosts("Start the new servers", host_steps.request_start))
     INSTALL_RELEASE = Work(2, namespace_steps.install, title="Install the Helm release")
     AWAIT_PODS = Work(2, namespace_steps.await_pods, title="Wait for the pods")
+
+    PREVIEW_NODES = Work(2, plan_steps.preview_nodes)
+    ASK_PURPOSE_OF_NODES = Work(2, plan_steps.note_purpose, Interview(questions.list_for_purpose))
+    ASK_KEYS_FOR_NODES = Work(2, takeover_steps.ask_keys)
+    ASK_SECRETS_FOR_NODES = Work(2, need=Interview(questions.list_for_secrets))
 
     SIGN_CERTIFICATES = Work(6, certificate_steps.sign)
     REPLACE_CERTIFICATES = Work(

@@ -31,6 +31,8 @@ def _replace(context: Context) -> Iterator[Step]:
         if any(map(needs_age_key, context.settings.stores)):
             yield Step.ASK_AGE_KEY
         yield Step.GET_PROGRAMS
+    if context.journal.get(RebuildRun).program_problem:
+        yield Step.PREVIEW
     yield Step.PLAN
     if context.run.check_mode:
         yield from (Step.CHECK_KEY_SHARES, Step.END_WITH_PLAN)

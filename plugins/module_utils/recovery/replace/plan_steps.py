@@ -11,13 +11,14 @@ from typing import Any
 from ...base.errors import RecoveryError
 from ...node.saved_server import SavedServer, select
 from ...pki.own_pki import check_permission
+from ...report.model import Fact
 from ...vault.products import parse_version
+from ..common import one_plan
 from ..engine.context import Context
 from ..engine.operations import list_problems, on_hosts, on_nodes, read_ca
 from ..engine.run import Operation
 from ..rebuild import plan_steps
 from ..rebuild.progress import RebuildRun
-from ..rebuild.questions import list_open_needs
 from ..rebuild.survey import plan_servers
 from . import key_shares, lost_peers, membership, questions
 from .progress import ReplaceRun
@@ -71,7 +72,8 @@ def _follow_leader(context: Context, capture: Mapping[str, Any]) -> None:
         return
     saved = rebuild.servers.get(leader)
     if not saved or _list_contents(saved) != _list_contents(capture["server"]):
-        context.say([f"The kit does not have today's server of {leader}, so the new host gets a copy of that server."])
+        text = f"The kit does not have today's server of {leader}, so the new host gets a copy of that server."
+        one_plan.add(context, [Fact("Hosts", text)])
         current = capture["server"]
         if saved:
             # Only the kit knows the receivers of the audit devices.
@@ -100,33 +102,41 @@ def get_programs(context: Context) -> None:
 
 
 def plan(context: Context) -> None:
-    """Show the plan."""
+    """Settle the programs, and show the plan."""
     progress, rebuild = context.journal.get(ReplaceRun), context.journal.get(RebuildRun)
     if rebuild.installs:
         plan_steps.settle_programs(context, rebuild.plans, f"version {progress.version}", 0)
-    title = f"Plan for the cluster of {', '.join(progress.node_ids)}, whose servers keep running:"
-    context.say(context.clean([title, *_iter_plan(context)]))
+    show(context)
 
 
-def _iter_plan(context: Context) -> Iterator[str]:
+def show(context: Context) -> None:
+    """Show the plan."""
+    progress = context.journal.get(ReplaceRun)
+    title = f"Add {progress.host} to the cluster of {', '.join(progress.node_ids)}, whose servers keep running"
+    one_plan.show(context, title, _iter_plan(context))
+
+
+def _iter_plan(context: Context) -> Iterator[Fact]:
     progress, rebuild = context.journal.get(ReplaceRun), context.journal.get(RebuildRun)
     removals = {
-        one: f"  - REMOVE the peer {one} ({address}) permanently. {progress.signs_of_life[one]}"
+        one: Fact("Peers", f"REMOVE the peer {one} ({address}) permanently. {progress.signs_of_life[one]}")
         for one, address in progress.lost.items()
     }
     if rebuild.installs:
-        yield from plan_steps.iter_installations(rebuild)
+        yield from plan_steps.iter_installations(context)
     if rebuild.own_pki and questions.signs_certificate(context):
-        yield f"  - Create a private key there, and let the mount {rebuild.own_pki['mount']} sign its certificate."
+        mount = rebuild.own_pki["mount"]
+        yield Fact("TLS", f"Create a private key there, and let the mount {mount} sign its certificate.")
     yield from (removals.pop(one) for one in progress.blocking)
-    yield f"  - Join {progress.host}, and wait until it has the data and a vote."
-    yield from removals.values() if progress.lost else ["  - Remove no peer, because the cluster lists no lost one."]
-    yield "  - Install the agents, take a snapshot, and update this kit."
-    yield from (f"  - You must enter {need['description']}." for need in list_open_needs(rebuild))
+    yield Fact("Peers", f"Join {progress.host}, and wait until it has the data and a vote.")
+    yield from removals.values()
+    if not progress.lost:
+        yield Fact("Peers", "Remove no peer, because the cluster lists no lost one.")
+    yield Fact("Backups", "Install the agents, take a snapshot, and update this kit.")
     if paths := questions.describe_permissions(context):
-        yield f"  - The run needs a token that may update {paths}."
+        yield Fact("Needs", f"A token that may update {paths}.")
     if context.run.key_threshold:
-        yield f"  - The run needs {context.run.key_threshold} unseal key shares. {key_shares.describe_test(context)}"
+        yield Fact("Needs", f"{context.run.key_threshold} unseal key shares. {key_shares.describe_test(context)}")
 
 
 def check_answers(context: Context) -> None:

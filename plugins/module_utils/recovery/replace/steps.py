@@ -24,6 +24,7 @@ class Step(BaseStep):
     )
     ASK_AGE_KEY = Work(2, need=prompts.AGE_KEY)
     GET_PROGRAMS = Work(2, plan_steps.get_programs, title="Download the saved programs")
+    PREVIEW = Work(2, plan_steps.show)
     PLAN = Work(2, plan_steps.plan, Interview(list_for_program))
     CONFIRM = Work(2, questions.check_consent, Interview(questions.list_for_consent))
     ASK_SECRETS = Work(2, plan_steps.check_answers, Interview(questions.list_for_secrets))

@@ -75,22 +75,16 @@ def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterat
     # The plan needs the answers of the first node, and such a node gives none.
     if progress.is_half_initialized and can_set_aside(journal, run.nodes[:1]) and not run.check_mode:
         yield Step.SET_ASIDE_FIRST
-    yield from _replace_lost_seal(journal, settings)
-    if lease_steps.is_needed(journal.state, settings):
-        yield Step.DROP_LEASES
-    if progress.lacks_login:
-        yield Step.ASK_LOGIN
-    if progress.lacks_target_token:
-        yield Step.ASK_TARGET_TOKEN
+    yield from _complete_inputs(journal, settings)
     yield Step.PLAN
     if run.action == NOTHING:
         return
-    if lacks_key_shares(run, settings):
-        if Step.ASK_RECOVERY_SHARES.code not in run.done:
-            yield Step.ASK_KEY_SHARES
-        # The operator may need minutes. Meanwhile, the source cluster can become reachable again.
-        if progress.origin_urls and run.action != VERIFY:
-            yield Step.QUERY_ORIGIN
+    if lacks_key_shares(run, settings) and Step.ASK_RECOVERY_SHARES.code not in run.done:
+        yield from (Step.CHECK_RISKS_WITHOUT_SHARES, Step.ASK_KEY_SHARES)
+    # The operator may need minutes. Meanwhile, the source cluster can become reachable again.
+    has_asked = progress.was_previewed or lacks_key_shares(run, settings)
+    if has_asked and progress.origin_urls and run.action != VERIFY:
+        yield Step.QUERY_ORIGIN
     yield Step.CHECK_RISKS
     if progress.lease_refusal:
         yield Step.ASK_LEASES
@@ -100,16 +94,27 @@ def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterat
         yield Step.SET_ASIDE
 
 
-def _replace_lost_seal(journal: Journal, settings: Settings) -> Iterator[Step]:
+def _complete_inputs(journal: Journal, settings: Settings) -> Iterator[Step]:
+    """Yield the steps that change the snapshot or the login, which the step PLAN checks."""
+    progress = journal.get(RestoreRun)
     seal_type = get_passport(journal.state.get("chosen", {}))["seal_type"]
     # The two sites of a failover have the same seal.
-    if seal_type in ("", "shamir") or settings.failover_to:
-        return
-    yield Step.FIND_ESCROW
-    if journal.get(RestoreRun).has_escrow:
-        if lacks_key_shares(journal.run, settings):
-            yield Step.ASK_RECOVERY_SHARES
+    if seal_type not in ("", "shamir") and not settings.failover_to:
+        yield Step.FIND_ESCROW
+    combines = progress.has_escrow and Step.FIND_ESCROW.code in journal.run.done
+    lacks_recovery_shares = combines and lacks_key_shares(journal.run, settings)
+    if lacks_recovery_shares or progress.lacks_login or progress.lacks_target_token:
+        yield Step.PREVIEW
+    if lacks_recovery_shares:
+        yield Step.ASK_RECOVERY_SHARES
+    if combines:
         yield Step.COMBINE
+    if lease_steps.is_needed(journal.state, settings):
+        yield Step.DROP_LEASES
+    if progress.lacks_login and journal.run.action != NOTHING:
+        yield Step.ASK_LOGIN
+    if progress.lacks_target_token:
+        yield Step.ASK_TARGET_TOKEN
 
 
 def _prepare_nodes(journal: Journal, observe: Observe) -> Iterator[Step]:

@@ -25,6 +25,7 @@ from ...catalog.fetch import FetchResult, fetch
 from ...catalog.proven import Trial
 from ...catalog.request import Kind, Request
 from ...catalog.restore_tests import describe_damage
+from ...report.model import Fact
 from ...snapshot import combination
 from ...snapshot.archive import SnapshotInfo
 from ...snapshot.chosen import ChosenSnapshot, describe_content
@@ -34,6 +35,7 @@ from ...snapshot.names import get_local_name
 from ...snapshot.passport import Passport, get_passport
 from ...stores import open_store
 from ...vault.cluster import read_cluster
+from ..common import one_plan
 from ..engine.context import Context
 from .escrow_choice import (
     Candidate,
@@ -81,7 +83,7 @@ def choose_escrow(context: Context) -> None:
         "If that key still works, stop here, and add the seal stanza to the nodes.",
         f"The escrow snapshot {candidates[0].describe()}.",
     ]
-    context.say(context.clean(lines))
+    one_plan.add(context, [Fact("Seal", " ".join(lines))])
 
 
 def list_escrow_stores(context: Context) -> list[dict[str, Any]]:

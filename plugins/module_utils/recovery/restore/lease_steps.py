@@ -13,10 +13,12 @@ from ...base.files import write_json
 from ...base.paths import discard_tree, make_temporary_directory
 from ...catalog.fetch import fetch
 from ...catalog.request import Kind, Request
+from ...report.model import Fact
 from ...snapshot.chosen import ChosenSnapshot, describe_content
 from ...snapshot.manifest import Manifest, manifest_path, read_manifest
 from ...snapshot.passport import get_passport
 from ...stores import open_store
+from ..common import one_plan
 from ..engine.context import Context
 from ..engine.facts import State
 from ..engine.settings import Settings
@@ -45,7 +47,7 @@ def drop(context: Context) -> None:
             discard_tree(directory)
     else:
         chosen = _write_copy(context, context.state["chosen"], make_downloads(context))
-    context.say(context.clean([f"{label}: {text}" for label, text in describe_dropped(chosen)]))
+    one_plan.add(context, [Fact("Data", f"{name}: {text}") for name, text in describe_dropped(chosen)])
     context.record("Leave out the leases", {"chosen": context.clean(chosen)})
 
 

@@ -8,14 +8,13 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, cast
 
 from ...base.errors import CustodesError, RecoveryError, SnapshotError
 from ...base.redaction import hide_url
-from ...base.text import escape_line
 from ...base.times import format_utc
 from ...catalog import passed_over
 from ...catalog.copies import Copy
@@ -23,6 +22,7 @@ from ...catalog.evidence import read_trials, summarize_found
 from ...catalog.fetch import FetchResult
 from ...catalog.proven import judge
 from ...node.origin_query import query_nodes
+from ...report.model import Fact
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_dependencies
 from ...snapshot.passport import describe_rotation, get_passport
@@ -32,7 +32,7 @@ from ...vault.addresses import spelled_as
 from ...vault.cluster import read_cluster
 from ...vault.products import common_product
 from ...vault.route import open_socket
-from ..common import lock_steps
+from ..common import lock_steps, one_plan
 from ..common.address_check import check_addresses
 from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes, read_ca
@@ -40,7 +40,8 @@ from ..engine.pod_locks import check_pods
 from ..engine.run import Operation, Question
 from ..engine.settings import LEASES, TARGET_TOKEN
 from ..report.record import CHOICE_STEP
-from . import newer_state
+from ..report.summary import CAUTION
+from . import newer_state, plan_summary
 from .host_steps import refuse_without_restart
 from .identity import identify
 from .nodes import needs_restart, stopped_nodes
@@ -49,8 +50,8 @@ from .origin import check_origin
 from .plan import NOTHING, REPLACE, VERIFY
 from .pod_steps import check_absent, find_absent
 from .progress import RestorePlan, RestoreRun
-from .requirements import find_missing_stanzas
-from .risks import Risk, assess, summarize
+from .requirements import SPACE_CHECK, find_missing_stanzas
+from .risks import UNCHECKED_SHARES, Risk, assess, summarize
 from .snapshot_choice import describe_found, find_snapshot, forget_unused_pick, is_decided
 
 _QUERY_SECONDS = 3.0
@@ -98,8 +99,10 @@ def _report_evidence(context: Context, found: FetchResult) -> None:
     copies = [Copy(store, entry) for entry in found.copy.listing]
     trials = [] if found.tampering else read_trials(store, copies)
     standing = judge(trials, snapshot, time.time())
+    progress = context.journal.get(RestoreRun)
+    progress.proof = ""
     if standing.proof:
-        context.say([f"Proven: a snapshot with the same keys was restored at {format_utc(standing.proven_at)}."])
+        progress.proof = f"a snapshot with the same keys was restored at {format_utc(standing.proven_at)}"
     elif failure := standing.describe_failure():
         context.warn(f"This snapshot is not proven. {failure}")
     if rotation := describe_rotation(get_passport(found.to_dict())):
@@ -169,24 +172,64 @@ def lock(context: Context) -> None:
     lock_steps.lock(context, context.settings.store if locks_store else {})
 
 
+def preview(context: Context) -> None:
+    """Show the plan before questions on which it depends. It assumes good answers, so only `plan` refuses."""
+    progress = context.journal.get(RestoreRun)
+    progress.was_previewed = True
+    _note_absent_nodes(context)
+    chosen = context.state["chosen"].copy()
+    if progress.has_escrow:
+        chosen["passport"] = {**get_passport(chosen), "seal_type": "shamir", "key_id": ""}
+    try:
+        result = _make_plan(context, chosen, is_preview=True)
+    except RecoveryError as error:
+        # Only the answers may identify the cluster that an earlier run has restored.
+        is_resumed = context.journal.may_have_changed_nodes()
+        finding = "An earlier run has changed the nodes." if is_resumed else " ".join(context.hide(error).split())
+        _show_plan(context, [Fact(CAUTION, f"{finding} The playbook checks the nodes again after the questions.")])
+        return
+    if result["action"] == NOTHING:
+        context.run.action = NOTHING
+        return
+    if not context.run.locks:
+        # Pods report their free space with their lock.
+        result["checks"] = [check for check in result["checks"] if check["name"] != SPACE_CHECK]
+    _show_plan(context, plan_summary.iter_nodes(context, result))
+    risks = _assess(context, chosen, _list_node_checks(context), result["action"])
+    show_risks(context, [risk for risk in risks if risk.kind != UNCHECKED_SHARES.kind])
+
+
+def _show_plan(context: Context, facts: Iterable[Fact]) -> None:
+    if context.journal.get(RestoreRun).shows_plan:
+        target = plan_summary.count_nodes(context, "pod" if context.run.kubernetes else "running node")
+        one_plan.show(context, plan_summary.name_recovery(context, target), [*plan_summary.iter_data(context), *facts])
+
+
+def _note_absent_nodes(context: Context) -> None:
+    context.save({"stopped": stopped_nodes(context.state, context.observe())})
+    if context.run.kubernetes:
+        context.save({"absent_pods": find_absent(context)})
+
+
 def plan(context: Context) -> None:
     """Check every node, and show the plan."""
     run = context.run
     progress = context.journal.get(RestoreRun)
-    context.save({"stopped": stopped_nodes(context.state, context.observe())})
-    if run.kubernetes:
-        context.save({"absent_pods": find_absent(context)})
+    _note_absent_nodes(context)
     _check_transit(context)
     check_addresses(context, context.running)
     _identify(context)
-    result = context.clean(_make_plan(context))
+    result = context.clean(_make_plan(context, context.state["chosen"]))
     run.action = result["action"]
     run.seal_type = result["seal_type"]
     run.key_threshold = result["key_threshold"]
     progress.plan = RestorePlan(result["cluster_id"], result["leader"], result["standby_reads"], result["set_aside"])
     check_absent(context)
-    if progress.shows_plan:
+    if run.action == NOTHING:
         context.say(result["summary"])
+    else:
+        details = one_plan.label(one_plan.DETAIL, result["summary"])
+        _show_plan(context, [*plan_summary.iter_nodes(context, result), *details])
     if run.action not in (VERIFY, NOTHING):
         _check_restart(context)
     context.record(
@@ -196,7 +239,7 @@ def plan(context: Context) -> None:
     )
 
 
-def _make_plan(context: Context) -> dict[str, Any]:
+def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = False) -> dict[str, Any]:
     settings, run, state = context.settings, context.run, context.state
     progress = context.journal.get(RestoreRun)
     reports = [{"item": host, **report} for host, report in progress.reports.items()]
@@ -207,16 +250,16 @@ def _make_plan(context: Context) -> dict[str, Any]:
         [context.client(url) for url in context.running],
         context.directory,
         context.journal,
-        state["chosen"],
+        chosen,
         settings.confirm,
         free_bytes,
         settle_timeout=30.0,
-        writes=not run.check_mode,
+        writes=not (run.check_mode or is_preview),
         origin=check_origin(responses, progress.origin_urls, _get_origin_id(context), settings.origin_isolated),
         login_options=settings.login,
         login_method=settings.auth.get("auth_method") or "token",
-        verify_with_key_shares=not settings.login,
-        replace_with_key_shares=not settings.target_token,
+        verify_with_key_shares=not (settings.login or is_preview),
+        replace_with_key_shares=not (settings.target_token or is_preview),
         generate_root_enabled=settings.generate_root_enabled,
         allow_other_product=settings.allow_other_product,
         stopped=state["stopped"],
@@ -303,25 +346,40 @@ def check_risks(context: Context) -> None:
 
     If the leases are the only such risk, the next step asks the operator.
     """
-    settings = context.settings
     count_key_shares(context)
+    judge_risks(context, _find_risks(context))
+
+
+def check_risks_without_shares(context: Context) -> None:
+    """Complete the plan with the risks, or fail, before the key holders enter their shares."""
+    judge_risks(context, [risk for risk in _find_risks(context) if risk != UNCHECKED_SHARES])
+
+
+def _find_risks(context: Context) -> list[Risk]:
     checks = _list_node_checks(context)
-    is_restored = context.run.action == VERIFY
-    if not is_restored and not settings.allow_audit_removal:
+    if context.run.action != VERIFY and not context.settings.allow_audit_removal:
         _check_audit_stanzas(context, checks)
+    return _assess(context, context.state["chosen"], checks, context.run.action)
+
+
+def _assess(context: Context, chosen: ChosenSnapshot, checks: list[dict[str, Any]], action: str | None) -> list[Risk]:
     clients = [context.client(url) for url in context.running]
-    risks = assess(context.state["chosen"], clients, checks, settings.shares, restored=is_restored)
-    judge_risks(context, risks)
+    return assess(chosen, clients, checks, context.settings.shares, restored=action == VERIFY)
+
+
+def show_risks(context: Context, risks: Iterable[Risk]) -> None:
+    """Add the risks to the plan."""
+    one_plan.add(context, [Fact(CAUTION, risk.message) for risk in risks])
 
 
 def judge_risks(context: Context, risks: Sequence[Risk]) -> None:
     """Show and keep the risks. Raises RecoveryError for one that the operator must accept with a variable."""
     settings = context.settings
     summary = context.clean(summarize(risks, settings.accepted_risks))
-    context.say(summary["notes"])
     stopping = [risk for risk in risks if risk.stops and risk.kind not in settings.accepted_risks]
+    show_risks(context, [risk for risk in risks if risk not in stopping])
     if [risk.kind for risk in stopping] == ["leases"] and not context.run.check_mode:
-        context.say(context.clean([escape_line(stopping[0].message)]))
+        show_risks(context, stopping)
         context.journal.get(RestoreRun).lease_refusal = summary["problem"]
     elif summary["problem"]:
         raise RecoveryError(summary["problem"])

@@ -64,6 +64,8 @@ class RestoreRun(Stored):
         reports: answers to the operation ``inspect``, by host.
         controls: whether the playbook can stop and start every node on its own.
         asks_for_state: the store has a newer state than the default one, and nobody has decided between them.
+        proof: the evidence that the chosen snapshot can be restored, or "".
+        was_previewed: the run has shown its plan for questions that come before the step PLAN.
         lacks_login: no login is set, and the nodes refuse to generate a root token from key shares.
         lacks_target_token: the same is true for the cluster that the run replaces.
         is_half_initialized: the log of the first node shows that its initialization was interrupted.
@@ -83,6 +85,8 @@ class RestoreRun(Stored):
     reports: dict[str, dict[str, Any]] = field(default_factory=dict)
     controls: bool = False
     asks_for_state: bool = False
+    proof: str = ""
+    was_previewed: bool = False
     lacks_login: bool = False
     lacks_target_token: bool = False
     is_half_initialized: bool = False

@@ -27,6 +27,7 @@ FREE_SPACE_FACTOR = 3
 During a restore, the disk holds the restored database, the uploaded snapshot and Raft's copy of it.
 """
 
+SPACE_CHECK = "free space on every node"
 NO_ANSWER = "no node is responding"
 UNKNOWN_SEAL = "an auto-unseal"
 
@@ -277,7 +278,7 @@ def seal_startup_advice(seal_type: Optional[str], product: Optional[str]) -> str
 
 def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Check:
     """Compare the free space on each host with the size of the database in the snapshot."""
-    name = "free space on every node"
+    name = SPACE_CHECK
     if not free_bytes:
         return Check(name, skip_reason="the nodes are not in the inventory, or could not be queried")
     if state_size is None:

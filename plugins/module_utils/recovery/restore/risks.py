@@ -49,6 +49,9 @@ class Risk(NamedTuple):
     remains: bool = False
 
 
+UNCHECKED_SHARES = Risk("key_shares", "Not checked: the key shares must have been valid when the snapshot was taken.")
+
+
 def assess(
     snapshot: ChosenSnapshot,
     nodes: Sequence[VaultClient],
@@ -135,7 +138,7 @@ def check_key_shares(snapshot: ChosenSnapshot, key_shares: Sequence[str]) -> Ite
     passport = get_passport(snapshot)
     matches = shares_match(key_shares, passport["key_check"]) if key_shares else None
     if matches is None and passport["seal_type"] == "shamir":
-        yield Risk("key_shares", "Not checked: the key shares must have been valid when the snapshot was taken.")
+        yield UNCHECKED_SHARES
     elif matches is False:
         reason = describe_invalid(key_shares, "key_shares") or explain_key_shares(snapshot)
         yield Risk("key_shares", f"The key shares do not unseal this snapshot. {reason}", True)

@@ -1,0 +1,34 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The order of what a recovery of running nodes shows, without Ansible."""
+
+from dataclasses import replace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import KEY_SHARES
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from lab.playbook import make_origin
+from lab.recovery import Recovery, kill
+
+
+@pytest.mark.openbao
+def test_one_plan_comes_before_the_questions(lab, tmp_path):
+    origin = make_origin(lab, "screen", nodes=1, awskms=False, database=False)
+    recovery = Recovery.of(origin, tmp_path, key_shares=[], generate_root_enabled=False)
+    asked = recovery.run(confirm="screen", before={Step.ASK_TARGET_TOKEN: kill})
+    assert (asked.rc, "REPLACES all data of the cluster screen" in asked.output) == (-9, True), asked.output
+    print(asked.output)
+
+    origin.cluster.wipe_and_start()
+    asked = recovery.run(auth={}, before={Step.ASK_LOGIN: kill})
+    assert (asked.rc, ", empty" in asked.output) == (-9, True), asked.output
+
+    finished = replace(recovery, typed={KEY_SHARES: " ".join(origin.keys)}).run(takeover=True)
+    origin.cluster.stop()
+    print(finished.output)
+    assert finished.rc == 0, finished.output
+    assert finished.output.count("Later writes are lost") == 1
+    assert finished.output.index("has served secrets") < finished.output.index("RECOVERED")
+    assert "Login: approle" in finished.record["plan"]
+    assert "Login: approle" not in finished.output
