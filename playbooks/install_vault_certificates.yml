@@ -77,5 +77,13 @@
           Fix the cause, and run the playbook again in the recovery kit.
       when: inventory_hostname == 'localhost' and __vault_takeover_result.problem is truthy
 
+    - name: Show the result
+      ansible.builtin.debug:
+        msg: "{{ 'Check mode has replaced no certificate.' if ansible_check_mode else installed }}"
+      vars:
+        nodes: "{{ groups['vault'] | select('in', ansible_play_hosts) | join(', ') }}"
+        installed: "INSTALLED. The new certificates are on {{ nodes }}. Nothing renews them, so set up their renewal."
+      when: inventory_hostname == 'localhost'
+
 - name: Repeat the warnings about the variables
   ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -85,7 +85,7 @@ def _record(drill: Drill, options: dict[str, Any], now: datetime) -> dict[str, A
     finished = drill.finish_part(options["name"], result, now).get("part")
     if finished is None:
         return {
-            "summary": (f"{options['name']}: no verdict in check mode; see the task results above"),
+            "summary": (f"{options['name']}: no verdict in check mode; -v shows the results of its tasks"),
             "abort_reason": "",
             "record_state": "finished",
         }

@@ -18,13 +18,13 @@ def test_one_plan_comes_before_the_questions(lab, tmp_path):
     recovery = Recovery.of(origin, tmp_path, key_shares=[], generate_root_enabled=False)
     asked = recovery.run(confirm="screen", before={Step.ASK_TARGET_TOKEN: kill})
     assert (asked.rc, "REPLACES all data of the cluster screen" in asked.output) == (-9, True), asked.output
-    print(asked.output)
 
     origin.cluster.wipe_and_start()
-    asked = recovery.run(auth={}, before={Step.ASK_LOGIN: kill})
-    assert (asked.rc, ", empty" in asked.output) == (-9, True), asked.output
+    for step, options in ((Step.ASK_LOGIN, {"auth": {}}), (Step.LOCK, {"takeover": True})):
+        asked = recovery.run(before={step: kill}, **options)
+        assert (asked.rc, ", empty" in asked.output) == (-9, True), asked.output
 
-    finished = replace(recovery, typed={KEY_SHARES: " ".join(origin.keys)}).run(takeover=True)
+    finished = replace(recovery, typed={KEY_SHARES: " ".join(origin.keys)}).run()
     origin.cluster.stop()
     print(finished.output)
     assert finished.rc == 0, finished.output

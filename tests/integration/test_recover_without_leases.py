@@ -135,5 +135,5 @@ def test_the_escrow_opens_the_copy(lab, tmp_path):
 
         for outcome in (recovery.run(check=True), recovery.run()):
             assert outcome.rc == 0, outcome.output
-            assert f"3 at {PATH}" in outcome.output
+            assert f"3 at {PATH}" in outcome.flat_output
         assert list_valid(world.origin, *tokens) == []

@@ -212,8 +212,15 @@ def test_repeats_only_its_own_unfinished_installation(kit, cluster, was_installi
 
 
 @pytest.mark.parametrize(("answer", "takes_over"), [("takeover", True), ("rehearsal", False), (None, None)])
-def test_existing_pods_get_the_question_of_the_takeover(kit, answer, takes_over):
-    assert recover(kit, typed={"takeover": answer}).takes_over is takes_over
+def test_existing_pods_get_the_question_of_the_takeover_between_the_plan_and_the_lock(kit, answer, takes_over):
+    context = recover(kit, typed={"takeover": answer})
+    context.run.done.append("inspect")
+    assert decide(context) is Step.PREVIEW_NODES
+    context.run.done.append(Step.PREVIEW_NODES.code)
+    while isinstance(step := decide(context), Step):
+        step.perform(context)
+        context.run.done.append(step.code)
+    assert (context.takes_over, step.code) == (takes_over, "lock")
 
 
 def test_takeover_moves_the_cronjob_and_keeps_the_writing_key_out_of_the_kit(kit):
