@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The order of what a recovery of running nodes shows, without Ansible."""
+"""The order and the length of what a recovery of running nodes shows, without Ansible."""
 
 from dataclasses import replace
 
@@ -26,8 +26,8 @@ def test_one_plan_comes_before_the_questions(lab, tmp_path):
 
     finished = replace(recovery, typed={KEY_SHARES: " ".join(origin.keys)}).run()
     origin.cluster.stop()
-    print(finished.output)
     assert finished.rc == 0, finished.output
+    assert len(finished.output.splitlines()) <= 19, finished.output
     assert finished.output.count("Later writes are lost") == 1
     assert finished.output.index("has served secrets") < finished.output.index("RECOVERED")
     assert "Login: approle" in finished.record["plan"]

@@ -133,6 +133,8 @@ def test_the_shares_of_its_day_open_later_snapshots_until_the_root_key_changes(w
     world.save("rotated")
 
     world.rewind("rotated")
+    assert not world.seal_key_lost(key_shares=[])
+    assert (world.outcome.failed_step, ", empty" in world.outcome.output) == (Step.COMBINE, True)
     assert not world.seal_key_lost()
     assert (world.outcome.failed_step, world.cluster.nodes[0].health()) == (Step.COMBINE, 501)
     assert not world.seal_key_lost(key_shares=old_shares, snapshot=newest.snapshot["name"])
