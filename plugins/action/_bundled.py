@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import background
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 
 SPEC: dict[str, dict[str, Any]] = {"module_name": {"type": "str"}, "module_options": {"type": "dict", "default": {}}}
@@ -19,6 +20,8 @@ class ActionModule(BundleAction):
         """Run the task."""
         super().run(tmp, task_vars)
         args = self.validate_argument_spec(argument_spec=SPEC)[1]
+        # The takeover begins with this action, and must find the packages either complete or missing.
+        background.settle(self.locate_permit(task_vars or {}))
         if args["module_name"]:
             return self.call_module(args["module_name"], args["module_options"], task_vars or {})
         self.remove_code(task_vars or {})

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
@@ -51,6 +50,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_program import install_program
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import feed
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
     list_login_secrets,
@@ -127,8 +127,9 @@ class ActionModule(BundleAction):
         if "problem" in granted:
             return {"failed": True, "msg": granted["problem"]}
         plan, secret_id = self._plan, granted.get("secret_id")
-        with self._upload(plan.packages.wheels) as bundle:
-            result = self._call("install", {**self._build_job(granted), **bundle})
+        sources = {"wheels": plan.packages.wheels} if plan.packages.wheels else {}
+        with uploaded(self._connection, self._host, sources) as uploads:
+            result = self._call("install", {**self._build_job(granted), **uploads})
         if plan.program_from and not (result.get("failed") or self._task.check_mode):
             server, path = read_pod_server(open_statefulset(plan.program_from)), restore_test.POD_PROGRAM
             if install_program(server, self._low_level_execute_command, self._connection, self._host, path):
@@ -215,22 +216,6 @@ class ActionModule(BundleAction):
 
     def _call(self, step: str, job: Mapping[str, Any]) -> Result:
         return self.call_module("_vault_agent_host", {"step": step, "job": job}, self._variables)
-
-    @contextmanager
-    def _upload(self, bundle: str) -> Iterator[Mapping[str, str]]:
-        """Yield the part of the job that names the file on the host. It is too large for an option of a module."""
-        if not bundle:
-            yield {}
-            return
-        status, out, error = self._connection.exec_command("mktemp", sudoable=False)
-        if status:
-            raise AnsibleError(f"Cannot create a file for the Python packages: {error.decode(errors='replace')}")
-        path = out.decode().split()[-1]
-        try:
-            self._connection.put_file(bundle, path)
-            yield {"wheels": path}
-        finally:
-            self._connection.exec_command(f"rm -f {shlex.quote(path)}", sudoable=False)
 
     @contextmanager
     def _log_in(self) -> Iterator[AgentLogin]:

@@ -24,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec i
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import (
@@ -127,7 +128,7 @@ class ActionModule(Action):
                 file.write(base64.b64decode(self._call("ansible.builtin.slurp", src=path)["content"]))
             return
         try:
-            self._connection.fetch_file(path, str(dest))
+            transfers.fetch(self._connection, self._task.delegate_to, path, str(dest))
         except AnsibleError as error:
             raise ProtectionError(f"Cannot copy {path} from the node: {error}") from error
 

@@ -16,8 +16,10 @@ from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import background, early_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.rebuild_host import RebuildHost
 
 _DATA = {"path": "data_path"}
 _BACKUP = {**_DATA, "wait_timeout": "stop_timeout"}
@@ -71,6 +73,9 @@ class ActionModule(hidden_command.ActionModule, BundleAction):
             result["unreachable"] = isinstance(error, AnsibleConnectionFailure)
         if result.get("unreachable"):
             self.forget_host(task_vars or {})
+        elif name == "inspect":
+            # The wait for the first election follows. Before it, early_packages would slow down the recovery.
+            background.release(self.locate_permit(task_vars or {}))
         answer = {
             key: value for key, value in result.items() if key not in ("failed", "msg", "exception", "unreachable")
         }
@@ -118,16 +123,17 @@ class ActionModule(hidden_command.ActionModule, BundleAction):
         return {**self.call_module(module, options, task_vars or {}), **extra}
 
     def _rebuild(self, options: dict[str, Any], host: dict[str, Any], task_vars: dict[str, Any]) -> dict[str, Any]:
-        # Each task imports its action again, and only this operation needs the PKI's code.
-        from ansible_collections.custodes.security_dr.plugins.plugin_utils.rebuild_host import RebuildHost  # noqa: PLC0415
-
         def call(step: str, job: Mapping[str, Any]) -> dict[str, Any]:
             arguments = {"step": step, "job": job}
             result = self.call_module("_vault_server_host", arguments, task_vars)
             return {name: value for name, value in result.items() if name != "invocation"}
 
         name, loader = self._task.delegate_to, self._task.get_loader()
-        return RebuildHost(name, task_vars, self._connection, loader, call, host["lock_path"]).perform(options)
+        result = RebuildHost(name, task_vars, self._connection, loader, call, host["lock_path"]).perform(options)
+        python = result.pop("python", None)
+        if options.get("early_packages") and python and not python["packages"]:
+            early_packages.send(self, self._connection, task_vars, python, **options["early_packages"])
+        return result
 
     def _check_stop(self, command: str) -> str:
         """Return why the stop command cannot work, without running it. Of another command, only the login is known."""

@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.login_history import LoginHistory
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 
@@ -73,7 +74,8 @@ class ActionModule(vault_recovery_request.ActionModule):
         if files := result.get("files"):
             try:
                 for file in files:
-                    self._connection.fetch_file(file, str(Path(destination, PurePosixPath(file).name)))
+                    copy = Path(destination, PurePosixPath(file).name)
+                    transfers.fetch(self._connection, self.get_host(variables), file, str(copy))
             finally:
                 self.run_hidden(f"rm -r -- {shlex.quote(str(PurePosixPath(files[0]).parent))}")
         return result

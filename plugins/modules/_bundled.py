@@ -53,6 +53,7 @@ needs_code:
 """
 
 import base64
+import gc
 import importlib
 import sys
 
@@ -80,7 +81,12 @@ def main() -> None:
     module.params.clear()
     if importer := open_bundle(bundle["sha256"], base64.b64decode(bundle["content"])):
         sys.meta_path.insert(0, importer)
-        importlib.import_module(f"{PACKAGE}.modules.{name}").main()
+        # Imports leave no garbage, so the collector would search their objects in vain, also at the exit.
+        gc.disable()
+        other = importlib.import_module(f"{PACKAGE}.modules.{name}")
+        gc.freeze()
+        gc.enable()
+        other.main()
     else:
         message = f"Cannot run {name}: its code has arrived with another checksum. Run the playbook again."
         module.fail_json(msg=message, needs_code=True)

@@ -27,7 +27,7 @@ options:
     description: Step to run.
     type: str
     required: true
-    choices: [check, install, verify, roll_back, remove]
+    choices: [check, prepare, install, verify, roll_back, remove]
   job:
     description: Work of this host. For V(roll_back), the files of an earlier inspection.
     type: dict
@@ -75,7 +75,11 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            "step": {"type": "str", "required": True, "choices": ["check", "install", "verify", "roll_back", "remove"]},
+            "step": {
+                "type": "str",
+                "required": True,
+                "choices": ["check", "prepare", "install", "verify", "roll_back", "remove"],
+            },
             "job": {"type": "dict", "required": True},
         },
         vault=False,

@@ -62,10 +62,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
     blank_host,
-    living_node,
-    server_capture,
-    server_upload,
     tls_files,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import (
+    SYSTEM_PYTHON,
+    describe_python,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.lock import lock_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
@@ -95,11 +96,21 @@ def main() -> None:
     module.no_log_values = {secret.strip() for secret in job.get("secrets", ()) if len(secret.strip()) >= 4}
     installer = Installer(run, check_mode=check_mode)
 
+    # A recovery must not wait for the code of the steps that it does not need before Vault serves.
     def capture() -> Result:
+        from ansible_collections.custodes.security_dr.plugins.module_utils.node import (  # noqa: PLC0415
+            server_capture,
+            server_upload,
+        )
+
         server = server_capture.capture(run, job["service"], int(job["port"]), job["audit_logs"], check_mode=check_mode)
         return {"server": server, "buckets": server_upload.identify_buckets(job["agent_name"])}
 
     def upload() -> Result:
+        from ansible_collections.custodes.security_dr.plugins.module_utils.node import (  # noqa: PLC0415
+            server_upload,
+        )
+
         return server_upload.upload(
             run, job["agent_name"], job["files"], reads_back=job["reads_back"], check_mode=check_mode
         )
@@ -120,6 +131,7 @@ def main() -> None:
 
     def build() -> Result:
         blank_host.install(installer, job, job["holder"]["id"], job["uploads"])
+        blank_host.keep_checksums(job)
         requests = []
         if key := job["key"]:
             files = blank_host.locate_tls(job["server"], job["join_ca_file"])
@@ -133,9 +145,13 @@ def main() -> None:
             files = blank_host.locate_tls(server, job["join_ca_file"])
             tls_files.write_certificate(files, job["chain"], job["ca"], job["private_key"])
         blank_host.start(run, server["service"], server["port"])
-        return {"changed": True}
+        return {"changed": True, "python": describe_python(SYSTEM_PYTHON, run)}
 
     def check() -> Result:
+        from ansible_collections.custodes.security_dr.plugins.module_utils.node import (  # noqa: PLC0415
+            living_node,
+        )
+
         living_node.check(run, job)
         return {"changed": False}
 

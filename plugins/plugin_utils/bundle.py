@@ -55,11 +55,12 @@ class BundleAction(Action):
             result.pop("invocation", None)
             return result
 
-        host = self._get_host(variables)
+        host = self.get_host(variables)
         mark = _locate_mark(host)
         has_code = mark.exists()
-        # Not through base/: the directory is private to this run.
-        mark.write_text(host, encoding="utf-8")
+        if not has_code:
+            # Not through base/: the directory is private to this run.
+            mark.write_text(host, encoding="utf-8")
         try:
             result = call(b"" if has_code else archive)
             return call(archive) if result.get("needs_code") else result
@@ -71,7 +72,7 @@ class BundleAction(Action):
         """Leave the task's host out of the removal, which must not wait for an unreachable host."""
         if variables.get("__custodes_keeps_code"):
             # Not through base/: the directory is private to this run.
-            _locate_mark(self._get_host(variables)).unlink(missing_ok=True)
+            _locate_mark(self.get_host(variables)).unlink(missing_ok=True)
 
     def remove_code(self, variables: Mapping[str, Any]) -> None:
         """Remove the code from the task's host. A failure is only a warning."""
@@ -83,12 +84,17 @@ class BundleAction(Action):
         if result["rc"]:
             output = f"{result['stdout']} {result['stderr']}".strip()
             Display().warning(
-                f"Cannot remove {PREFIX}* on {self._get_host(variables)}: {output.rstrip('.')}. "
+                f"Cannot remove {PREFIX}* on {self.get_host(variables)}: {output.rstrip('.')}. "
                 "That code has no secrets, and the next run removes it."
             )
 
-    def _get_host(self, variables: Mapping[str, Any]) -> str:
-        return str(self._task.delegate_to or variables["inventory_hostname"])
+    def locate_permit(self, variables: Mapping[str, Any]) -> Path:
+        """Return the file of background.py for the task's host."""
+        return _locate_mark(self.get_host(variables), "permit")
+
+    def get_host(self, variables: Mapping[str, Any]) -> str:
+        """Return the name of the task's host."""
+        return str(self._task.delegate_to or variables.get("inventory_hostname"))
 
 
 def list_hosts() -> list[str]:
@@ -97,9 +103,9 @@ def list_hosts() -> list[str]:
     return sorted(mark.read_text(encoding="utf-8") for mark in marks)
 
 
-def _locate_mark(host: str) -> Path:
+def _locate_mark(host: str, kind: str = "host") -> Path:
     """Each task has its own process, so the tasks share their knowledge in the directory of the run."""
-    return Path(constants.DEFAULT_LOCAL_TMP, f"custodes-host-{hashlib.sha256(host.encode()).hexdigest()}")
+    return Path(constants.DEFAULT_LOCAL_TMP, f"custodes-{kind}-{hashlib.sha256(host.encode()).hexdigest()}")
 
 
 def _pack_once() -> bytes:

@@ -13,6 +13,7 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.blank_host import UPLOAD_DIRECTORY
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
 
 
 @contextmanager
@@ -31,7 +32,7 @@ def uploaded(connection: Any, host: str, sources: Mapping[str, str]) -> Iterator
     paths = {key: f"{directory}/{number}" for number, key in enumerate(sources)}
     try:
         for key, source in sources.items():
-            connection.put_file(source, paths[key])
+            transfers.put(connection, host, source, paths[key])
         yield paths
     finally:
         connection.exec_command(f"rm -rf {shlex.quote(directory)}", sudoable=False)

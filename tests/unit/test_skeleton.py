@@ -213,6 +213,8 @@ ALLOWED_UNDERSCORE_MEMBERS = {
     *("_connection", "_diff", "_execute_module", "_task", "_templar"),
     # Nothing else runs a command with the task's become settings on a host that may have no Python.
     "_low_level_execute_command",
+    # This belongs to Python's module os.
+    "_exit",
     # These belong to Python's named tuples.
     *("_asdict", "_fields", "_replace"),
 }

@@ -56,6 +56,12 @@ class Deployment:
         if "snapshot" in job:
             SnapshotService(job["snapshot"], self.run, self.root).check()
 
+    def prepare(self, job: Job) -> None:
+        """Install only the packages, and compile the agent. No backup can start yet. Raises ServiceError."""
+        os.nice(19)
+        environment.install_wheels(job["wheels"], environment.SYSTEM_PYTHON, self._run_program)
+        zipapp.build(environment.INTERPRETER)
+
     def install(self, job: Job) -> None:
         """Do the job. Raises ServiceError and FileError."""
         self.check(job)

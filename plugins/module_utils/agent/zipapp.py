@@ -29,6 +29,7 @@ from types import ModuleType
 from typing import Optional
 
 from ..base import receipts
+from ..base.code_bundle import remember
 from ..base.errors import FileError
 from ..base.files import explain, new_file
 from ..base.paths import open_for_reading
@@ -209,20 +210,23 @@ def compile_bytecode(interpreter: str, files: Mapping[str, bytes]) -> dict[str, 
     """
     payload = json.dumps({path: code.decode() for path, code in sorted(files.items())})
     try:
-        # pylint: disable-next=ansible-bad-function
-        result = subprocess.run(
-            [interpreter, "-S", "-c", _COMPILE],
-            input=payload,
-            capture_output=True,
-            text=True,
-            timeout=_COMPILE_SECONDS,
-            cwd="/",
-            env={"PYTHONHASHSEED": "0", "PYTHONDONTWRITEBYTECODE": "1"},
-            check=True,
-        ).stdout
+        result = remember(interpreter + payload, partial(_run_compiler, interpreter, payload))
         return {path: base64.b64decode(code) for path, code in load_json(result, {str: str}).items()}
     except (OSError, ValueError, subprocess.SubprocessError):
         return {}
+
+
+def _run_compiler(interpreter: str, payload: str) -> bytes:
+    # pylint: disable-next=ansible-bad-function
+    return subprocess.run(
+        [interpreter, "-S", "-c", _COMPILE],
+        input=payload.encode(),
+        capture_output=True,
+        timeout=_COMPILE_SECONDS,
+        cwd="/",
+        env={"PYTHONHASHSEED": "0", "PYTHONDONTWRITEBYTECODE": "1"},
+        check=True,
+    ).stdout
 
 
 def parse_interpreter(content: bytes) -> Optional[str]:

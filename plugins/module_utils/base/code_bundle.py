@@ -14,6 +14,7 @@ import marshal
 import os
 import sys
 import zipfile
+from collections.abc import Callable
 from contextlib import suppress
 from importlib.machinery import ModuleSpec
 from importlib.util import MAGIC_NUMBER
@@ -72,7 +73,7 @@ class Importer:
 
     def __init__(self, archive: bytes, cache: Cache) -> None:
         self._archive = zipfile.ZipFile(io.BytesIO(archive))
-        self._cache = cache
+        self.cache = cache
         self._paths = {_name_module(path): _ROOT + path for path in self._archive.namelist()}
 
     def find_spec(self, name: str, *_search: object) -> ModuleSpec | None:
@@ -104,11 +105,11 @@ class Importer:
 
     def _load_code(self, name: str) -> CodeType:
         file_name = f"{name}.{MAGIC_NUMBER.hex()}.{sys.flags.optimize}"
-        if cached := self._cache.read(file_name):
+        if cached := self.cache.read(file_name):
             code: CodeType = marshal.loads(cached)  # noqa: S302 - only this user can have written it
         else:
             code = compile(self.get_source(name), self._paths[name], "exec", dont_inherit=True)
-            self._cache.write(file_name, marshal.dumps(code))
+            self.cache.write(file_name, marshal.dumps(code))
         return code
 
 
@@ -126,3 +127,16 @@ def open_bundle(sha256: str, sent: bytes, prefix: str = PREFIX) -> Importer | No
     if sent:
         cache.write(_ARCHIVE, sent)
     return Importer(archive, cache)
+
+
+def remember(key: str, build: Callable[[], bytes]) -> bytes:
+    """Return the result of `build`. With a bundle, later calls of the run reuse it."""
+    importer = next((finder for finder in sys.meta_path if isinstance(finder, Importer)), None)
+    if importer is None:
+        return build()
+    name = hashlib.sha256(key.encode()).hexdigest()
+    content = importer.cache.read(name)
+    if not content:
+        content = build()
+        importer.cache.write(name, content)
+    return content

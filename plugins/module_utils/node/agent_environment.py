@@ -9,6 +9,7 @@ Source of the layout: the Python Packaging User Guide, "Binary distribution form
 from __future__ import annotations
 
 import csv
+import fcntl
 import io
 import os
 import re
@@ -18,6 +19,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypedDict
 
+from ..base.directories import open_directory
 from ..base.errors import ServiceError
 from ..base.files import explain
 from ..base.paths import remove_file, remove_tree, set_up_directory
@@ -28,6 +30,7 @@ Run = Callable[[Sequence[str]], tuple[int, str]]
 
 HOME = "/opt/custodes"
 INTERPRETER = f"{HOME}/venv/bin/python"
+SYSTEM_PYTHON = "/usr/bin/python3"
 _DESCRIBE = """
 import json, platform
 print(json.dumps({"version": platform.python_version(), "machine": platform.machine(), "libc": platform.libc_ver()}))
@@ -62,16 +65,20 @@ def install_wheels(bundle: str, python: str, run: Run, home: str = HOME) -> list
     try:
         if not os.path.exists(interpreter):
             set_up_directory(home, 0o755)
-            # Debian has the part of venv that installs pip in a separate package.
-            _require(run, [python, "-I", "-m", "venv", "--without-pip", f"{home}/venv"])
-        version = _require(run, [interpreter, "-I", "-c", "import platform; print(platform.python_version())"])
-        site_packages = _get_site_packages(home, version.strip())
-        with zipfile.ZipFile(bundle) as wheels:
-            names = wheels.namelist()
-            for name in names:
-                _unpack(name, wheels.read(name), site_packages)
-        # The services cannot write here, and would compile each module in every run.
-        run([interpreter, "-I", "-m", "compileall", "-qq", str(site_packages)])
+        with open_directory(home) as directory:
+            # An installation of a killed run can still be in progress.
+            fcntl.flock(directory.handle, fcntl.LOCK_EX)
+            if not os.path.exists(interpreter):
+                # Debian has the part of venv that installs pip in a separate package.
+                _require(run, [python, "-I", "-m", "venv", "--without-pip", f"{home}/venv"])
+            version = _require(run, [interpreter, "-I", "-c", "import platform; print(platform.python_version())"])
+            site_packages = _get_site_packages(home, version.strip())
+            with zipfile.ZipFile(bundle) as wheels:
+                names = wheels.namelist()
+                for name in names:
+                    _unpack(name, wheels.read(name), site_packages)
+            # The services cannot write here, and would compile each module in every run.
+            run([interpreter, "-I", "-m", "compileall", "-qq", str(site_packages)])
     except OSError as error:
         raise ServiceError(f"Cannot install the Python packages in {home}: {explain(error)}.") from error
     finally:

@@ -19,15 +19,16 @@ from enum import Enum
 from pathlib import Path
 from typing import TypedDict
 
-from ..base.errors import RecoveryError, ServiceError
+from ..base.errors import FileError, RecoveryError, ServiceError
 from ..base.files import read_own_json, write_json
 from ..base.journal import JOURNAL_LINES
 from ..base.service_paths import Permissions, ensure_directory
 from ..net.addresses import resolve_name
 from . import fapolicyd
+from .large_files import CHECKSUMS, name_version
 from .listeners import is_loopback
 from .own_addresses import list_own_addresses
-from .saved_server import Footprint, Installation, SavedServer
+from .saved_server import Footprint, Installation, SavedServer, select
 from .server_install import Installer, Run, has_checksum, require
 from .server_process import list_listeners
 from .tls_files import Pair, TlsFiles
@@ -118,6 +119,13 @@ def install(installer: Installer, job: Installation, recovery_id: str, uploads: 
     installer.add_account(job["account"])
     installer.add_entries(job["entries"], uploads)
     installer.allow_programs(job["entries"])
+
+
+def keep_checksums(job: Installation) -> None:
+    """Spare the takeover from reading the large files again, which `install` has just verified."""
+    entries = select(job["entries"], "large")
+    with suppress(OSError, FileError):
+        write_json(CHECKSUMS, {name_version(os.stat(entry["path"])): entry["sha256"] for entry in entries})
 
 
 def locate_tls(server: SavedServer, join_ca_file: str) -> TlsFiles:

@@ -13,6 +13,8 @@ from .saved_server import Entry
 
 ELF = b"\x7fELF"
 CAPABILITIES = "security.capability"
+CHECKSUMS = "/run/custodes-checksums.json"
+"""The known checksums, by `name_version`."""
 _MACHINES = {3: "i686", 21: "ppc64le", 22: "s390x", 40: "armv7l", 62: "x86_64", 183: "aarch64", 243: "riscv64"}
 
 
@@ -30,3 +32,8 @@ def identify(file: IO[bytes], known_sha256: str = "") -> Entry:
         machine = _MACHINES.get(number, f"ELF machine {number}")
     sha256 = known_sha256 or hash_chunks(iter_chunks(file))
     return {"sha256": sha256, "size": os.fstat(file.fileno()).st_size, "machine": machine}
+
+
+def name_version(status: os.stat_result) -> str:
+    """Return a text that changes with each change of a file."""
+    return f"{status.st_dev} {status.st_ino} {status.st_size} {status.st_ctime_ns}"

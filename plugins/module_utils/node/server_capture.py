@@ -31,7 +31,7 @@ from ..formats.hcl_tokens import Scalar
 from ..vault.configuration import list_config_paths
 from ..vault.products import OPENBAO, VAULT, read_variable
 from . import public_config, server_surroundings, server_texts, system_cas
-from .large_files import is_compiled
+from .large_files import CHECKSUMS, is_compiled
 from .listeners import Listener, choose_api_listener, is_loopback, list_tcp_listeners
 from .own_addresses import list_own_addresses
 from .saved_server import Account, Entry, ListenerTls, Need, SavedServer, format_placeholder, is_within
@@ -49,7 +49,6 @@ Run = Callable[[Sequence[str]], tuple[int, str]]
 Properties = dict[str, list[str]]
 """The output of ``systemctl show``, as words."""
 
-_CHECKSUMS = "/run/custodes-checksums.json"
 _VOLATILE = ("/run/", "/var/run/", "/proc/", "/sys/")
 _SYSTEM_PROGRAMS = ("/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/")
 _UNIT_DIRECTORIES = ("WorkingDirectory", "ReadWritePaths", "ReadOnlyPaths", "InaccessiblePaths")
@@ -85,7 +84,7 @@ def capture(run: Run, service: str | None, port: int, audit_logs: Sequence[str],
     process, unit = find_server_unit(run, service, port)
     checksums: dict[str, str] = {}
     with suppress(FileNotFoundError, FileError):
-        checksums = read_own_json(_CHECKSUMS)
+        checksums = read_own_json(CHECKSUMS)
     try:
         if not os.path.samefile(f"/proc/{process.pid}/root", "/"):
             raise _refuse("it runs in a container")
@@ -97,7 +96,7 @@ def capture(run: Run, service: str | None, port: int, audit_logs: Sequence[str],
         raise _refuse(str(error)) from error
     if not check_mode:
         with suppress(FileError):
-            write_json(_CHECKSUMS, checksums)
+            write_json(CHECKSUMS, checksums)
     return server
 
 

@@ -14,7 +14,7 @@ from pathlib import PurePath
 
 from ..base.directories import open_directory, read_trusted_link
 from ..base.streams import open_large
-from .large_files import CAPABILITIES, identify
+from .large_files import CAPABILITIES, identify, name_version
 from .saved_server import Account, Entry, Kind, make_root_entry
 
 
@@ -71,8 +71,7 @@ class Tree:
             return entry
         entry = self.add("large", path)
         with open_large(os.path.realpath(path)) as file:
-            status = os.fstat(file.fileno())
-            key = f"{status.st_dev} {status.st_ino} {status.st_size} {status.st_ctime_ns}"
+            key = name_version(os.fstat(file.fileno()))
             entry.update(identify(file, self._checksums.get(key, "")))
             self._checksums[key] = entry["sha256"]
             with suppress(OSError):

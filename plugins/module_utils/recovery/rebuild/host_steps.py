@@ -8,6 +8,7 @@ from __future__ import annotations
 from ...base.errors import RecoveryError, VaultError
 from ...base.paths import remove_file
 from ...node.saved_server import select
+from ...stores.spec import read_stores
 from ...vault.cluster import wait_for
 from ..common import lock_steps
 from ..engine.context import Context
@@ -73,10 +74,16 @@ def accept_install(context: Context) -> dict[str, list[str]]:
 
 def request_start(context: Context) -> list[Operation]:
     """Ask each host to write its certificate, and to start its server."""
+    packages = None
+    if context.takes_over:
+        stores = read_stores([store for store in context.settings.stores if store])
+        packages = {"needs_optional": any(store.needs_optional_packages for store in stores)}
     operations = []
     for host, plan in context.journal.get(RebuildRun).plans.items():
         certificate = certificate_steps.describe_certificate(context, host)
-        operations += on_hosts(context, [host], "rebuild", step="start", plan=plan, **certificate)
+        operations += on_hosts(
+            context, [host], "rebuild", step="start", plan=plan, early_packages=packages, **certificate
+        )
     return operations
 
 
