@@ -40,19 +40,14 @@
   vars:
     __custodes_keeps_code: true
   tasks:
-    - name: Change the site
-      block:
-        - name: Make site B the active site
-          ansible.builtin.import_role:
-            name: custodes.security_dr.vault_recovery
-            tasks_from: failover
-          vars:
-            vault_recovery_failover:
-              to: b
-              confirm: "{{ vault_failover_confirm | default('') }}"
-              lost: "{{ vault_failover_lost | default([]) }}"
-              command: "{{ vault_failover_command | default('') }}"
-              directory: "{{ vault_failover_directory | default('vault-failover', true) }}"
-      always:
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
+    - name: Make site B the active site
+      ansible.builtin.import_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: failover
+      vars:
+        vault_recovery_failover:
+          to: b
+          confirm: "{{ vault_failover_confirm | default('') }}"
+          lost: "{{ vault_failover_lost | default([]) }}"
+          command: "{{ vault_failover_command | default('') }}"
+          directory: "{{ vault_failover_directory | default('vault-failover', true) }}"

@@ -49,58 +49,46 @@
       vars:
         __active_site_strict: true
 
-    - name: Inspect the hosts, and plan
-      block:
-        - name: Read the settings of the server and of an installed agent
-          custodes.security_dr._bundled:
-            module_name: vault_protection_host_info
-            module_options:
-              name: "{{ lookup('custodes.security_dr._agent_name') }}"
-              python: "{{ vault_snapshot_python | default(omit) }}"
-              service: "{{ vault_recovery_service | default(omit, true) }}"
-              port: "{{ vault_api_addr | default('') | custodes.security_dr.server_address | urlsplit('port') | default(omit, true) }}"
-              directories: >-
-                {{ vault_store | default([]) | custodes.security_dr.stores('vault_store') | selectattr('type', 'eq', 'filesystem')
-                | map(attribute='path') }}
-          become: true
-          register: __vault_snapshot_inspection
-          # The result has secrets. The next tasks report a failure.
-          no_log: true
-          ignore_errors: true
-          ignore_unreachable: true
-          when: inventory_hostname in __vault_protect_hosts.values() | flatten | difference(__vault_protect_sites.record.outdated | default([]))
+    - name: Read the settings of the server and of an installed agent
+      custodes.security_dr._bundled:
+        module_name: vault_protection_host_info
+        module_options:
+          name: "{{ lookup('custodes.security_dr._agent_name') }}"
+          python: "{{ vault_snapshot_python | default(omit) }}"
+          service: "{{ vault_recovery_service | default(omit, true) }}"
+          port: "{{ vault_api_addr | default('') | custodes.security_dr.server_address | urlsplit('port') | default(omit, true) }}"
+          directories: >-
+            {{ vault_store | default([]) | custodes.security_dr.stores('vault_store') | selectattr('type', 'eq', 'filesystem')
+            | map(attribute='path') }}
+      become: true
+      register: __vault_snapshot_inspection
+      # The result has secrets. The next tasks report a failure.
+      no_log: true
+      ignore_errors: true
+      ignore_unreachable: true
+      when: inventory_hostname in __vault_protect_hosts.values() | flatten | difference(__vault_protect_sites.record.outdated | default([]))
 
-        # An include that no host needs runs once, so that Ansible prints one skipped line.
-        - name: Repeat a failed login to show its error
-          ansible.builtin.include_tasks: tasks/repeat_login.yml
-          when: __vault_snapshot_inspection is unreachable
-          run_once: >- # noqa: run-once[task]
-            {{ ansible_play_hosts | map('extract', hostvars, '__vault_snapshot_inspection') | select('unreachable') | list == [] }}
+    # An include that no host needs runs once, so that Ansible prints one skipped line.
+    - name: Repeat a failed login to show its error
+      ansible.builtin.include_tasks: tasks/repeat_login.yml
+      when: __vault_snapshot_inspection is unreachable
+      run_once: "{{ ansible_play_hosts | map('extract', hostvars, '__vault_snapshot_inspection') | select('unreachable') | list == [] }}" # noqa: run-once[task]
 
-        - name: Remove the protection
-          ansible.builtin.include_tasks: tasks/remove_protection.yml
-          when: __vault_protect_wanted != 'present'
-          run_once: "{{ __vault_protect_wanted == 'present' }}" # noqa: run-once[task]
+    - name: Check everything, ask the questions, and create the canary and the logins
+      custodes.security_dr.vault_protection:
+        step: prepare
+        options: "{{ __vault_protect_options }}"
+      run_once: true # noqa: run-once[task]
+      register: __vault_protect_prepared
+      no_log: true
+      when: __vault_protect_wanted == 'present'
 
-        - name: Check everything, ask the questions, and create the canary and the logins
-          custodes.security_dr.vault_protection:
-            step: prepare
-            options: "{{ __vault_protect_options }}"
-          run_once: true # noqa: run-once[task]
-          register: __vault_protect_prepared
-          no_log: true
-          when: __vault_protect_wanted == 'present'
-
-        # The previous task uses no_log, which would also hide its error message.
-        - name: Fail if the cluster cannot be protected
-          ansible.builtin.fail:
-            msg: "Cannot protect the cluster. {{ __vault_protect_prepared.problem }}"
-          run_once: true # noqa: run-once[task]
-          when: __vault_protect_prepared.problem | default('') | length > 0
-      always:
-        - name: Clean up the hosts
-          ansible.builtin.import_tasks: tasks/remove_code.yml
-          when: not __vault_protect_prepared.continues | default(false)
+    - name: End with a refusal, or remove the protection
+      ansible.builtin.include_tasks: tasks/end_unprotected.yml
+      vars:
+        __vault_protect_ends: "{{ __vault_protect_wanted != 'present' or __vault_protect_prepared.problem | default('') | length > 0 }}"
+      when: __vault_protect_ends | bool
+      run_once: "{{ not __vault_protect_ends | bool }}" # noqa: run-once[task]
 
 - name: Install the agents
   hosts: "{{ __vault_protect_plan.hosts | list if __vault_protect_plan.continues | default(false) and __vault_protect_plan.hosts else '!all' }}"

@@ -90,7 +90,8 @@ class ActionModule(BundleAction):
             "roll_back": self._roll_back,
         }
         try:
-            return steps[args["step"]]()
+            with self.showing_progress(self._variables):
+                return steps[args["step"]]()
         except (CustodesError, AnsibleFilterError, ValueError) as error:
             message = self._hide(str(error))
             return {"problem": message} if self._task.no_log else {"failed": True, "msg": message}

@@ -38,7 +38,8 @@ class ActionModule(BundleAction):
         self._variables = task_vars or {}
         steps = {"capture": self._capture, "upload": self._upload, "copy_plugins": self._copy_plugins}
         try:
-            return steps[args["step"]](to_plain(args["options"]))
+            with self.showing_progress(self._variables):
+                return steps[args["step"]](to_plain(args["options"]))
         finally:
             self.cleanup(force=True)
 

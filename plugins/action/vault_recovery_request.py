@@ -16,7 +16,7 @@ from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import background, early_packages
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import early_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.rebuild_host import RebuildHost
@@ -66,16 +66,15 @@ class ActionModule(hidden_command.ActionModule, BundleAction):
         args = self.validate_argument_spec(argument_spec=SPEC)[1]
         name, options, host = args["name"], dict(args["options"]), args["host"]
         try:
-            result = self.perform(name, options, host, task_vars)
+            with self.showing_progress(task_vars or {}):
+                result = self.perform(name, options, host, task_vars)
         except AnsibleError as error:
             # The host is unreachable, or the password for become is missing.
             result = {"failed": True, "msg": str(error), "stop_problem": str(error)}
             result["unreachable"] = isinstance(error, AnsibleConnectionFailure)
         if result.get("unreachable"):
             self.forget_host(task_vars or {})
-        elif name == "inspect":
-            # The wait for the first election follows. Before it, early_packages would slow down the recovery.
-            background.release(self.locate_permit(task_vars or {}))
+        early_packages.note_operation(name)
         answer = {
             key: value for key, value in result.items() if key not in ("failed", "msg", "exception", "unreachable")
         }

@@ -43,7 +43,8 @@ class ActionModule(vault_recovery_request.ActionModule):
         args, variables = self.validate_argument_spec(argument_spec=SPEC)[1], task_vars or {}
         operation = next(one for one in args["operations"] if one["host"] == variables["inventory_hostname"])
         try:
-            result = self._work(dict(operation["options"]), args, variables)
+            with self.showing_progress(variables):
+                result = self._work(dict(operation["options"]), args, variables)
         except (AnsibleError, CustodesError) as error:
             result = {"failed": True, "msg": str(error)}
             result["host_unreachable"] = isinstance(error, AnsibleConnectionFailure)

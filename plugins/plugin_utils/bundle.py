@@ -17,6 +17,7 @@ import os
 import shlex
 import zipfile
 from collections.abc import Mapping
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +27,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.sources import collect_files, find_imports
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.code_bundle import PACKAGE, PREFIX, Cache
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import showing_progress
 
 MODULES = (
     *("_vault_agent_host", "_vault_kit_record", "_vault_recovered_backup", "_vault_server_host", "_vault_tls"),
@@ -88,6 +90,10 @@ class BundleAction(Action):
                 "That code has no secrets, and the next run removes it."
             )
 
+    def showing_progress(self, variables: Mapping[str, Any]) -> AbstractContextManager[object]:
+        """Show the transfers and the waits of the task's host during the block."""
+        return showing_progress(f"Work on {self.get_host(variables)}")
+
     def locate_permit(self, variables: Mapping[str, Any]) -> Path:
         """Return the file of background.py for the task's host."""
         return _locate_mark(self.get_host(variables), "permit")
@@ -101,6 +107,11 @@ def list_hosts() -> list[str]:
     """Return the hosts that have got the code in this run."""
     marks = Path(constants.DEFAULT_LOCAL_TMP).glob("custodes-host-*")
     return sorted(mark.read_text(encoding="utf-8") for mark in marks)
+
+
+def list_permits() -> list[Path]:
+    """Return the files of background.py for all hosts."""
+    return list(Path(constants.DEFAULT_LOCAL_TMP).glob("custodes-permit-*"))
 
 
 def _locate_mark(host: str, kind: str = "host") -> Path:

@@ -14,7 +14,7 @@ from ansible import constants
 from ansible.errors import AnsibleError
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import Python
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import background
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction, list_permits
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 
 _OWN_CHOICES = ("vault_snapshot_python", "vault_snapshot_requirements", "vault_snapshot_wheels")
@@ -51,3 +51,13 @@ def send(
         # Each process needs its own temporary directory on the host.
         action.cleanup(force=True)
         background.start(action.locate_permit(variables), download, install)
+
+
+def note_operation(name: str) -> None:
+    """Begin the scheduled work after the last operation before the first election. Earlier, it would delay Vault."""
+    permits = list_permits()
+    # A single node has no other nodes to stop.
+    last_operation = "inspect" if len(permits) == 1 else "stop"
+    if name == last_operation:
+        for permit in permits:
+            background.release(permit)

@@ -27,7 +27,7 @@ def run_step(step, plan, host="a", **installed):
         "hostvars": {name: {Registered.INSTALL.value: result} for name, result in results.items()},
         "__vault_protect_host_plan": carry(plan),
     }
-    task = SimpleNamespace(args={"step": step}, check_mode=False, async_val=0, no_log=False)
+    task = SimpleNamespace(args={"step": step}, check_mode=False, async_val=0, no_log=False, delegate_to=None)
     connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
     action = ActionModule(task, connection, None, None, SimpleNamespace(template=lambda value: value), None)
     action._execute_module = lambda _name, options, **_other: options
