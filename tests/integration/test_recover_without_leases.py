@@ -88,7 +88,7 @@ def test_logins_in_the_log_are_dropped_and_later_backups_do_not_bring_them_back(
         resumed = recovery.run()
 
         assert (resumed.rc, resumed.action) == (0, "verify"), resumed.output
-        assert f"{resumed.record['snapshot']['dropped_leases']['tokens']} at {PATH}" in plan.output
+        assert f"{resumed.record['snapshot']['dropped_leases']['tokens']} at {PATH}" in plan.flat_output
         assert list_valid(origin, *tokens, kept) == [kept]
         agents.wait_archived()
     recover(origin, store)

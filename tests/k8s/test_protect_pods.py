@@ -117,7 +117,7 @@ def repair_logins(pods, summary):
     pods.kubectl("create", "serviceaccount", "reviewer")
     with pytest.raises(LabError, match="403"):
         log_in_as_application(pods)
-    command = re.search(r"ACTION REQUIRED: The mount auth/apps/ has .* run: (.*)", summary)[1]
+    command = re.search(r"The mount auth/apps/ has (?s:.*?) run:\n +(.*)", summary)[1]
     script = f"cd /tmp; read -r VAULT_TOKEN; export VAULT_TOKEN; cat > FILE; {command}"
     tokens = f"{pods.root_token}\n{pods.kubectl('create', 'token', 'reviewer')}"
     pods.kubectl("exec", "-i", PODS[0], "--", "sh", "-ec", script, stdin=tokens)

@@ -112,7 +112,7 @@ def test_recovers_from_a_total_loss_and_then_from_a_lost_quorum(
     # The next claim of vault-1 gets the old data, which no preflight can know.
     kubernetes.request("PATCH", f"/api/v1/persistentvolumes/{old_volume}", {"spec": {"claimRef": {"uid": None}}})
     pods.install("OrderedReady")
-    assert "Kubernetes starts it when the previous pods are ready" in site.run("recover_vault", "--check").output
+    assert "Kubernetes starts it when the previous pods are ready" in site.run("recover_vault", "--check").flat_output
     assert not pods.status("vault-0")["initialized"]
     assert pods.kubectl("get", "leases", "--output=name") == ""
     site.run("recover_vault", fails="Cannot join the pod vault-1")

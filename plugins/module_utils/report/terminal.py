@@ -16,7 +16,7 @@ from .repeats import REFERENCE, share_fixes
 _COLORS = {Level.GOOD: "green", Level.DOUBTFUL: "yellow", Level.BAD: "red"}
 _INDENT = "    "
 _MAX_TITLE_WIDTH = 40
-_QUOTED_COMMAND = re.compile(r"(?<=[Rr]un )'[^']+'")
+_INLINE_COMMAND = re.compile(r"(?<=[Rr]un )'[^']+'|(?<=run: )(?:vault|bao) .*")
 _FIXED_SPACE = "\N{OPEN BOX}"
 
 
@@ -68,7 +68,7 @@ def render_outcome(outcome: Outcome) -> Iterator[Line]:
 
 def _wrap(text: str, first: str = _INDENT) -> Iterator[Line]:
     """Keep a command within a sentence on one line, so that it can be pasted."""
-    joined = _QUOTED_COMMAND.sub(lambda match: match[0].replace(" ", _FIXED_SPACE), text)
+    joined = _INLINE_COMMAND.sub(lambda match: match[0].replace(" ", _FIXED_SPACE), text)
     return (Line(line.replace(_FIXED_SPACE, " ")) for line in wrap_line(joined, first))
 
 

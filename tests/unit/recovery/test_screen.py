@@ -76,6 +76,13 @@ def test_a_long_command_stays_on_one_line(start, sentence):
     assert any(command in line for line in render(conclude(start(), node_problems=[sentence.format(command)])))
 
 
+def test_a_command_of_the_server_can_be_pasted(start):
+    command = "; ".join(["bao operator raft promote one"] * 5)
+    problem = f"With a token, run: {command}"
+    assert command in render(conclude(start(), node_problems=[problem]))
+    assert command in render(conclude(start(), redundant=False, steps=[{**STEP, "detail": {"problem": problem}}]))
+
+
 @pytest.mark.parametrize("takeover", [True, False])
 def test_a_rehearsal_offers_no_review_of_production(start, takeover):
     lines = render(conclude(start(is_in_kit=True, takeover=takeover)))

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Iterator
 from datetime import datetime
@@ -19,6 +20,7 @@ from ..report import summary
 from ..report.record import CERTIFICATE_STEP, REDUNDANCY_STEP, RecoveryRecord
 from .backup_steps import PROTECT
 
+_BEFORE_COMMAND = re.compile(r" (?=ansible-playbook )|(?<=run:) (?=vault |bao )")
 _BACKUPS = {True: "Backups run.", False: "Backups are NOT in place.", None: "It is not known whether backups run."}
 
 
@@ -64,8 +66,7 @@ def _get_detail(record: RecoveryRecord, step_name: str, name: str) -> Any:
 
 def _split_command(text: str) -> Fix:
     """The record has plain sentences. A command without quotation marks is the end of its sentence."""
-    advice, program, arguments = text.partition(" ansible-playbook ")
-    return Fix(advice.strip(), f"{program}{arguments}".strip())
+    return Fix(*_BEFORE_COMMAND.split(text, maxsplit=1))
 
 
 def _iter_next_steps(context: Context, record: RecoveryRecord) -> Iterator[Fix]:
