@@ -121,6 +121,7 @@ def assert_serves(world, secret, *, verify):
 def assert_taken_over(world, earlier_snapshots):
     assert world.list_snapshots() > earlier_snapshots
     assert set(list_timers(world)) == {"active"}
+    assert not any(world.run(host, "find /tmp -maxdepth 1 -name 'custodes-code-*'") for host in world.hosts)
     inventory = yaml.safe_load((world.kit / "inventory.yml").read_text())
     assert set(inventory["vault"]["hosts"]) == {host.name for host in world.hosts}
 
