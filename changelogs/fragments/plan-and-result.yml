@@ -7,3 +7,8 @@ minor_changes:
     recover_vault, recover_vault_quorum, replace_vault_node, fail_over_vault, fail_back_vault - the result is a headline and a numbered list of the
     remaining work, with its commands. A recovery says as soon as Vault serves secrets again.
   - install_vault_certificates - the playbook ends with its result.
+  - >-
+    The playbooks of a recovery kit show their progress instead of Ansible's tasks and recap. For those, add ``-v``, or set
+    ``ANSIBLE_STDOUT_CALLBACK=default``.
+bugfixes:
+  - protect_vault - a second run on the same controller no longer stops the first one while that proves a snapshot.

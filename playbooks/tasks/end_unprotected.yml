@@ -12,3 +12,4 @@
 
 - name: Remove the protection
   ansible.builtin.import_tasks: remove_protection.yml
+  when: __vault_protect_wanted != 'present'
