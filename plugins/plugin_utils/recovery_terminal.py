@@ -10,6 +10,10 @@ from functools import cache
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.run import Question
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import (
+    describe_invalid,
+    find_key_shares,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import TaskProgress
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask, collect_shares
 
@@ -34,11 +38,23 @@ def open_terminal(progress: TaskProgress) -> Terminal:
 
 
 def _ask(question: Question) -> str | None:
+    text, choices = question["text"], question["choices"]
     if "key_threshold" in question:
-        return collect_shares(lambda text: ask(text, True) or "", question["text"], question["key_threshold"])
-    while (answer := ask(question["text"], question["is_secret"])) is not None:
-        if not question["choices"]:
+        return collect_shares(_read_whole_shares, text, question["key_threshold"])
+    while (answer := ask(text, question["is_secret"])) is not None:
+        if not choices:
             return answer.strip()
-        if answer.strip().lower() in question["choices"]:
-            return answer.strip().lower()
+        if (choice := answer.strip().lower()) in choices:
+            # Ansible erases the typed line.
+            Display().display(f"  {choice}")
+            return choice
+        text = f"That is none of the choices. {question['text']}"
     return None
+
+
+def _read_whole_shares(text: str) -> str:
+    """A cut share must not end the run, because all key holders would have to type again."""
+    answer = ask(text, True) or ""
+    while problem := describe_invalid(find_key_shares(answer), "that answer"):
+        answer = ask(f"{problem} Repeat the answer, or enter nothing to stop", True) or ""
+    return answer

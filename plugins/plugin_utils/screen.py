@@ -30,7 +30,11 @@ _OF_PROCEDURE = ("Step ", "On the ", "Continue ", "Give the hosts ")
 
 
 class Screen:
-    """The screen of this process, until `close`."""
+    """The screen of this process, until `close`.
+
+    Python's streams take a lock of Ansible, whose holder may wait for the screen. So no code that holds the screen's
+    own lock may use them.
+    """
 
     def __init__(self) -> None:
         self.has_text = False
@@ -39,7 +43,7 @@ class Screen:
         is_live = self._stdout.isatty() and os.environ.get("TERM", "dumb") != "dumb" and not runner.is_job()
         self._progress = Progress(self._draw, is_live=is_live)
         self._lock = lock = threading.RLock()
-        # A worker must not inherit a stream in the middle of a write.
+        # A worker must not inherit a lock that another thread holds.
         os.register_at_fork(before=lock.acquire, after_in_parent=lock.release, after_in_child=lock.release)
         os.environ[OWNER] = str(os.getpid())
         sys.stdout, sys.stderr = _Stream(sys.stdout, self._write), _Stream(sys.stderr, self._write)
@@ -52,6 +56,8 @@ class Screen:
             if self._progress.is_step:
                 is_plumbing = name.startswith(_OF_PROCEDURE)
                 self._progress.detail = self._task = "" if is_plumbing else name
+            elif name.startswith("Validating arguments"):
+                self._progress.begin("Check the variables", is_step=False)
             else:
                 self._progress.begin(name, is_step=False)
 
@@ -77,15 +83,15 @@ class Screen:
             else:
                 self.has_text |= stream is self._stdout
                 self._progress.make_room()
-                stream.write(text)
-                with suppress(BrokenPipeError):
-                    stream.flush()
+        if mark not in (STEP, DETAIL):
+            stream.write(text)
+            with suppress(BrokenPipeError):
+                stream.flush()
 
     def _draw(self, text: str) -> None:
         # A terminal that has gone must not end a recovery.
         with suppress(OSError):
-            self._stdout.write(text)
-            self._stdout.flush()
+            os.write(self._stdout.fileno(), text.encode(errors="replace"))
 
     def _tick(self) -> None:
         with self._lock:

@@ -214,7 +214,7 @@ def test_protects_and_recovers_a_deleted_namespace_until_the_backups_run(kuberne
         # With only the Roles, the recovery could not install the ClusterRoleBinding of the deployed revision.
         with pytest.raises(LabError, match="post-upgrade"):
             pods.upgrade(authDelegator=False, serviceRegistration=True, failingHook=True)
-        assert "The kit has revision 2" in operator.protect().output
+        assert "The kit has revision 2" in operator.protect().flat_output
         summary = recover_namespace(operator, lab.moto)
         repair_logins(pods, summary)
         assert not operator.is_kit_outdated()

@@ -6,9 +6,13 @@
 from __future__ import annotations
 
 import subprocess
+import sys
+import threading
+from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import ANSIBLE_CFG, INVENTORY
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import screen
 from lab.playbook import ROOT, ansible_playbook
 
 PLAYBOOK = """
@@ -75,3 +79,29 @@ def test_the_screen_gets_the_text_and_the_warnings_and_the_log_gets_the_tasks(ru
 
 def test_a_playbook_without_text_ends_with_the_recap(run):
     assert "ok=1" in run(SUCCESS.partition("    - {debug")[0], 0)
+
+
+def test_the_progress_never_waits_for_the_lock_of_ansibles_streams(tmp_path, monkeypatch):
+    """Ansible holds that lock while it forks or prints, and then needs the screen. The stream is simulated."""
+    of_ansible, is_writing = threading.Lock(), threading.Event()
+
+    def write(_text):
+        is_writing.set()
+        with of_ansible:
+            pass
+
+    with (tmp_path / "output").open("w") as file, monkeypatch.context() as patch:
+        for name in ("stdout", "stderr"):
+            patch.setattr(sys, name, SimpleNamespace(write=write, flush=bool, isatty=bool, fileno=file.fileno))
+        patch.setenv(screen.OWNER, "")
+        opened = screen.Screen()
+        text, step = (threading.Thread(target=sys.stdout.write, args=[one]) for one in ("Text", f"{screen.STEP}Step"))
+        with of_ansible:
+            text.start()
+            is_writing.wait()
+            step.start()
+            step.join(10)
+            was_blocked = step.is_alive()
+        opened.close()
+    assert not was_blocked
+    assert (tmp_path / "output").read_text() == "Step\n"

@@ -34,8 +34,8 @@ class StoppedError(Exception):
 def get_argument_spec(name: str) -> Mapping[str, Mapping[str, Any]]:
     """Return the argument spec of a module, or an empty one if an action plugin runs the module."""
     module = importlib.import_module(f"{collection.__name__}.plugins.modules.{name}")
-    # Only its action calls _host_detection, which must start about as fast as ping.
-    if not hasattr(module, "main") or name == "_host_detection":
+    # Only their actions call these two modules, which must start about as fast as ping.
+    if not hasattr(module, "main") or name in ("_bundled", "_host_detection"):
         return {}
     with (
         patch_module_args({}),

@@ -5,6 +5,7 @@
 
 import json
 from dataclasses import replace
+from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
@@ -21,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
     Work,
     skip_passed,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import recovery_terminal
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import add_answers, read_answers
 
 
@@ -79,3 +81,12 @@ def test_a_run_that_cannot_find_its_nodes_writes_no_file(tmp_path):
     with pytest.raises(RecoveryError, match="no route"):
         procedures.advance(opening.resume(settings, terminal, result), 2, [{"item": operation, "error": "no route"}])
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_cut_key_share_is_asked_for_again(start, monkeypatch):
+    shares = ["a1" * 33, "b2" * 33]
+    monkeypatch.setattr(recovery_terminal, "ask", mock.Mock(side_effect=[shares[0], shares[1][:30], shares[1]]))
+    context = start()
+    context.terminal, context.run.key_threshold = recovery_terminal.open_terminal(mock.Mock()), 2
+    context.ask(prompts.KEY_SHARES.ask(context))
+    assert context.settings.shares == shares

@@ -18,6 +18,7 @@ from ...report.model import Fact
 from ...snapshot.passport import get_passport
 from ...vault.route import open_socket
 from ..common import one_plan
+from ..common.prompts import lacks_key_shares
 from ..engine.context import Context
 from ..restore import escrow_steps, preflight_steps
 from ..restore.origin import check_origin
@@ -147,6 +148,8 @@ def plan(context: Context) -> None:
 def show(context: Context, target: str, facts: Iterable[Fact]) -> None:
     """Show the plan of a run that builds its servers."""
     one_plan.show(context, name_recovery(context, target), [*iter_data(context), *facts])
+    if lacks_key_shares(context.run, context.settings):
+        one_plan.add(context, [Fact("Needs", f"{context.run.key_threshold} key shares.")])
     preflight_steps.show_risks(context, find_risks(context.state["chosen"], {}, {}, time.time()))
     one_plan.add(context, _iter_purposes(context))
 
