@@ -68,9 +68,12 @@ class Screen:
             self._progress.begin("", is_step=False)
 
     def close(self) -> None:
-        """Remove the live line."""
+        """Remove the live line. Only an interrupted run ends within a step."""
         self._stack.close()
+        was_interrupted = self._progress.is_step
         self.end_play()
+        if was_interrupted:
+            self._draw("The run has stopped within a step. To continue, run the same command in the same directory.\n")
 
     def _write(self, stream: TextIO, text: str) -> None:
         mark, content = text[:1], text[1:].strip()

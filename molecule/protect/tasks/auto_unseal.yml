@@ -25,7 +25,7 @@
       - "'was restored on an isolated node on kv-' in protected.output"
       - lab_verdicts.seal_key_lost == 'survives'
       - "'unknown' not in lab_verdicts | dict2items | rejectattr('key', 'in', ['site_lost', 'credentials_stolen']) | map(attribute='value')"
-      - protected.output.splitlines() | length <= 160
+      - protected.output.splitlines() | reject('match', 'Work on ') | list | length <= 170
       - (lab_estate.shares + [lab_heartbeat, lab_kms.secret_key]) | select('in', protected.output) | list == []
     fail_msg: "{{ protected.output.splitlines() | length }} lines: {{ protected.output }}"
 

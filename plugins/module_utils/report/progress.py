@@ -76,7 +76,9 @@ class Progress:
     def _format(self, detail: str) -> str:
         seconds = round(self._clock() - self._began_at)
         duration = f"{seconds:3} s" if seconds else " " * 5
-        return escape_line(f"{self._title:<{_TITLE_WIDTH}} {duration}  {detail}".rstrip())
+        # A narrow terminal must have room for the detail.
+        width = 0 if self._is_live and detail else _TITLE_WIDTH
+        return escape_line(f"{self._title:<{width}} {duration}  {detail}".rstrip())
 
     def _print(self, line: str) -> None:
         self._write(f"{line}\n")

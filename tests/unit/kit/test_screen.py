@@ -104,4 +104,4 @@ def test_the_progress_never_waits_for_the_lock_of_ansibles_streams(tmp_path, mon
             was_blocked = step.is_alive()
         opened.close()
     assert not was_blocked
-    assert (tmp_path / "output").read_text() == "Step\n"
+    assert (tmp_path / "output").read_text().startswith("Step\nThe run has stopped")
