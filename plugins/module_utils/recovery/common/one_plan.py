@@ -37,7 +37,8 @@ def show(context: Context, title: str, facts: Iterable[Fact]) -> None:
     if not plan.title:
         facts = [*facts, *(Fact(*earlier) for earlier in plan.facts)]
         context.journal.put(OnePlan(title))
-        context.say(["", context.clean(title)])
+        mode = " (--check: this run changes nothing)" if context.run.check_mode else ""
+        context.say(["", context.clean(title) + mode])
     add(context, facts)
 
 
