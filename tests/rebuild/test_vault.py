@@ -89,4 +89,4 @@ def test_a_rehearsal_changes_neither_the_store_nor_the_kit(world, rehearsed):
     assert world.list_objects() == rehearsed.objects
     assert checks.read_kit(world) == rehearsed.kit
     assert checks.list_timers(world) == ["inactive"]
-    assert "has no backups" in rehearsed.flat_output
+    assert "has no backups" in rehearsed.output
