@@ -27,6 +27,12 @@
         answers:
           key shares: "{{ lab_estate.shares | join(' ') }}"
 
+    # Before the first step, there is the password, and a line for each task that a busy machine has delayed.
+    - name: Verify that the recovery fits in 35 lines
+      ansible.builtin.assert:
+        that: recovered.output.split('[1/7]', 1)[1].splitlines() | length <= 34
+        fail_msg: "{{ recovered.output }}"
+
     - name: Verify that the recovery has reported the theft
       ansible.builtin.assert:
         that: ('tampered with' in recovered.output) == lab_extra

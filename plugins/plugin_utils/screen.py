@@ -56,8 +56,8 @@ class Screen:
             if self._progress.is_step:
                 is_plumbing = name.startswith(_OF_PROCEDURE)
                 self._progress.detail = self._task = "" if is_plumbing else name
-            elif name.startswith("Validating arguments"):
-                self._progress.begin("Check the variables", is_step=False)
+            elif name.startswith(("Validating arguments", "Step 1 - ")):
+                self._progress.begin("Read the settings", is_step=False)
             else:
                 self._progress.begin(name, is_step=False)
 
