@@ -97,7 +97,8 @@ def test_the_plan_shows_a_fact_once_and_the_record_has_the_details(start, capsys
     one_plan.show(context, "First", [Fact("Data", "taken 119.0 s ago")])
     one_plan.show(context, "Second", [Fact("Data", "taken 2 min 5 s ago"), Fact(one_plan.DETAIL, "minutiae")])
     details = " Detail minutiae" if is_verbose or check_mode else ""
-    assert " ".join(capsys.readouterr().out.split()) == f"First Data taken 119.0 s ago Seal lost{details}"
+    mode = " (--check: this run changes nothing)" if context.run.check_mode else ""
+    assert " ".join(capsys.readouterr().out.split()) == f"First{mode} Data taken 119.0 s ago Seal lost{details}"
     record = {**make_record(), "plan": context.journal.get(one_plan.OnePlan).list_lines()}
     assert "minutiae" in markdown(record)
     assert "minutiae" in html(record, "/")
