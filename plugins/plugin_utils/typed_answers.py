@@ -16,6 +16,8 @@ from collections.abc import Mapping
 from multiprocessing import current_process
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
+
 _FIELD = "encrypted_answers"
 
 
@@ -30,7 +32,7 @@ def read_answers(result: Mapping[str, Any] | None) -> dict[str, Any]:
     """Return the answers in the result of a step."""
     if not result or _FIELD not in result:
         return {}
-    return dict(json.loads(_make_cipher().decrypt(result[_FIELD].encode())))
+    return dict(load_json(_make_cipher().decrypt(result[_FIELD].encode()), surrogates=True))
 
 
 def _make_cipher() -> Any:
