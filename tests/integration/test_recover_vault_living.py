@@ -101,7 +101,7 @@ def test_snapshot_is_not_restored_while_its_origin_is_live(origin, target, recov
 @pytest.mark.vault
 def test_origin_that_returns_during_the_prompt_stops_the_restore(origin, target, recovery):
     class Operator(dict):
-        def get(self, _prompt, _default):
+        def get(self, _question):
             origin.cluster.start()
             origin.cluster.wait_ready_all()
             return " ".join(origin.keys)
