@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     CustodesError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.programs import find_installed
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import parse_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import parse_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.settings import (
     AssessmentSettings,

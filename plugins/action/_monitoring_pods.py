@@ -19,7 +19,6 @@ from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules im
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import wrap_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import Access
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.coverage import TEXT_FILES
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.choice import OWN_LABEL, Wishes
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.deployment import (
     Deployment,
@@ -28,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.objects import Objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import Servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.coverage import TEXT_FILES
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import ask_to_apply
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_objects import Object
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context

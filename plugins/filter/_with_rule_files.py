@@ -49,7 +49,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 
 def with_rule_files(content: str, entries: Sequence[str], path: str) -> dict[str, str]:
     """Return the new content or the problem; see DOCUMENTATION."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rule_paths import add_entries
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.rule_paths import (
+        add_entries,
+    )
 
     try:
         text = add_entries(base64.b64decode(content).decode(errors="surrogateescape"), entries, path)

@@ -116,14 +116,18 @@ def monitoring_rules(
     _plan: Mapping[str, Any] | None = None,
 ) -> dict[str, Any]:
     """Return the rules for one Prometheus server; see DOCUMENTATION. `_plan` is private to the role."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import fitting, targets
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.budget import describe_late_alerts
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.earlier_names import (
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import fitting, targets
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.budget import (
+        describe_late_alerts,
+    )
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.earlier_names import (
         choose_names,
         rename_alerts,
     )
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.overrides import apply_overrides
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rules import select
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.overrides import (
+        apply_overrides,
+    )
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rules import select
 
     try:
         source = rename_alerts(source, choose_names(overrides or {}, installed))

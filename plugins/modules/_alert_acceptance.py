@@ -68,8 +68,8 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_delivery import DeliveryTest
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 
 SPEC = {
     **HTTP_SPEC,

@@ -61,7 +61,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.programs import find_installed
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import (
     HAS_YAML,
     parse_config,
 )

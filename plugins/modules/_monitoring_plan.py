@@ -99,9 +99,9 @@ import json
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.plan import make_plan
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.process import read_service
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http, Prometheus
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http, Prometheus
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.plan import make_plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.process import read_service
 
 SPEC = {
     **HTTP_SPEC,

@@ -110,7 +110,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import (
     API,
     OPSGENIE_ENDS,
     PAGE_SIZE,
@@ -118,7 +118,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     build_auth_headers,
     wait_for,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 
 
 def main() -> None:

@@ -83,13 +83,13 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import (
     MAX_ALERT_LIST_BYTES,
     Alertmanager,
     filter_by_labels,
     wait_for,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 
 
 def main() -> None:

@@ -196,7 +196,7 @@ from functools import partial
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_setup import configure
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.setup import configure
 
 
 def _run(module: SecurityDrModule, command: Sequence[str]) -> tuple[int, str]:

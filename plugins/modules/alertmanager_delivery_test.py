@@ -154,18 +154,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_delivery import (
-    PASSED,
-    DeliveryTest,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import (
     API,
     RECEIVERS,
     Receiver,
     build_auth_headers,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import (
+    PASSED,
+    DeliveryTest,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import Servers
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 
 
 def main() -> None:

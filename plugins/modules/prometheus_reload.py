@@ -140,18 +140,21 @@ from pathlib import Path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.coverage import describe_gaps
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.process import (
-    read_service,
-    send_reload_signal,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import (
     Http,
     Prometheus,
     format_lifecycle_error,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.reload import Reload, get_latest_mtime
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rule_files import read_rules
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.coverage import describe_gaps
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.process import (
+    read_service,
+    send_reload_signal,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.reload import (
+    Reload,
+    get_latest_mtime,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.rule_files import read_rules
 
 SPEC = {
     "url": {"type": "str", "default": "http://127.0.0.1:9090"},

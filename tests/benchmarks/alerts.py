@@ -20,11 +20,11 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     Secrets,
     build_alertmanager_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.budget import OBJECTIVE
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.budget import OBJECTIVE
 from benchmarks._measure import BenchmarkError, Row, main, note
 from lab.alertmanager import Alertmanager
 from lab.exporter import Exporter

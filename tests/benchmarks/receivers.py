@@ -24,7 +24,7 @@ from typing import Any
 
 import requests
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     GROUP_WAIT,
     Secrets,
     build_alertmanager_config,

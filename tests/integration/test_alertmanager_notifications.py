@@ -14,7 +14,7 @@ from types import SimpleNamespace
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     Secrets,
     build_alertmanager_config,
 )

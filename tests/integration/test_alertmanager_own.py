@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import (
     find_routes,
 )
 from integration.run_ansible import Ansible

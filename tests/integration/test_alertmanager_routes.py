@@ -18,11 +18,11 @@ from typing import Any
 import certifi
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     Secrets,
     build_alertmanager_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     compute_config_hash,
     serialize_config,
 )

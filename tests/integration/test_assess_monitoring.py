@@ -20,12 +20,12 @@ from types import SimpleNamespace
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import prometheus as client
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import series
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.failures import ROWS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.links import find_link_problem
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.rulebook import Rulebook
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import api as client
 from lab.alertmanager import Alertmanager
 from lab.default_output import count_other_lines, use_defaults
 from lab.exporter import Exporter

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     Secrets,
     build_alertmanager_config,
 )

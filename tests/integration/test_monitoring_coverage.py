@@ -9,11 +9,11 @@ import json
 from contextlib import ExitStack
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.coverage import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Prometheus as Client
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.coverage import (
     describe_gaps,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Prometheus as Client
 from lab.exporter import Exporter
 from lab.processes import wait_for
 from lab.prometheus import Prometheus

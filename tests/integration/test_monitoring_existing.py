@@ -19,8 +19,8 @@ import pytest
 import requests
 import yaml
 from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import monitoring_rules
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import prometheus as client
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.plan import make_plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import api as client
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.plan import make_plan
 from ansible_collections.custodes.security_dr.plugins.modules._monitoring_plan import SPEC
 from lab.alertmanager import Alertmanager
 from lab.debian import debian_program

@@ -20,9 +20,9 @@ from typing import Any
 import pytest
 import requests
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import budget
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import GROUP_WAIT
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.targets import EXPECTED
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import GROUP_WAIT
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import budget
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.targets import EXPECTED
 from lab.alertmanager import Alertmanager
 from lab.cases import refusals
 from lab.debian import debian_program

@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import rule_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_files
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
 from unit.modules.runner import Runner

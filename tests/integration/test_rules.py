@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import budget
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.overrides import THRESHOLD
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import budget
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.overrides import THRESHOLD
 from lab.debian import debian_program
 from lab.processes import Server
 from lab.situations import HISTORY, RULE_FILES, SITUATIONS, STEP, Situation, read_rules

@@ -16,8 +16,8 @@ from typing import Any
 import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary_requests import Steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.requests import Steps
 from lab import Lab
 from lab.canary import enable_audit, follow_guide, write_config
 from lab.vault import VaultCluster

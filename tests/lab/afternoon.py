@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import take_snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary_settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.job import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle import SNAPSHOT_POLICY
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection

@@ -26,11 +26,11 @@ import requests
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit as fluent_bit_config
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     Secrets,
     build_alertmanager_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rules import select
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rules import select
 
 from .alertmanager import Alertmanager
 from .endpoint import TlsServer

@@ -18,11 +18,11 @@ from pathlib import Path
 
 import yaml
 from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import monitoring_rules
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     Secrets,
     build_alertmanager_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import parse_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import parse_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import Access, Stack
 
 from .debian import debian_program

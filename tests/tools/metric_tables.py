@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.director
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import dead_letters
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import metrics as raft_log

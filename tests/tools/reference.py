@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     TEMPORARY_DIRECTORIES,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.overrides import THRESHOLD
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.overrides import THRESHOLD
 from lab.attacks import ATTACKS
 from lab.situations import SITUATIONS, read_rules
 from tools import metric_tables

@@ -25,8 +25,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import PRIMARY, SECONDARY, metrics_ready
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import api as alerts
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import PortForward
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_node

@@ -24,9 +24,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultConfigError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_delivery import DeliveryTest
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http, Prometheus
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http, Prometheus
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket

@@ -15,7 +15,7 @@ import pytest
 import urllib3
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, install
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import origin_query as origin

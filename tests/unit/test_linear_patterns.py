@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import rule_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import chain, roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import config_changes, server_files
 

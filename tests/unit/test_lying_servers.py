@@ -18,7 +18,7 @@ from unittest.mock import Mock
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     AlertmanagerServer,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import deadline, transport

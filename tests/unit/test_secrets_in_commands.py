@@ -19,7 +19,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.com
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.excerpt import extract_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import mask_values
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import describe_exposed_urls
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
+    describe_exposed_urls,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_migration import EscrowNode
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import describe_proxy

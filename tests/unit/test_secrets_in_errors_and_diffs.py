@@ -37,7 +37,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.redactio
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import mask_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket, make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import _find_aws_credentials

@@ -24,7 +24,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.untruste
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import alerts, prometheus, watchdog
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import api as alerts
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import api as prometheus
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import certificates, endpoints, spire, step_ca
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle

@@ -43,8 +43,8 @@ class Canary:
         import signal  # noqa: PLC0415 - the other commands do not need it
 
         enable_site_packages()
-        from ..monitoring import canary  # noqa: PLC0415
-        from ..monitoring.canary_settings import Settings  # noqa: PLC0415
+        from ..monitoring.canary import job as canary  # noqa: PLC0415
+        from ..monitoring.canary.settings import Settings  # noqa: PLC0415
         from ..vault.client import HVAC_IMPORT_ERROR, VaultClient  # noqa: PLC0415
 
         if options.run and HVAC_IMPORT_ERROR is not None:

@@ -18,8 +18,8 @@ from ..base.durations import SECONDS
 from ..base.errors import AlertingError, DrillError, StoppedError
 from ..base.redaction import hide_url
 from ..base.text import escape_line
-from ..monitoring.alerts import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
-from ..monitoring.prometheus import Http
+from ..monitoring.alertmanager.api import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
+from ..monitoring.prometheus.api import Http
 from ..net.deadline import start_in_thread
 from ..net.tls import create_tls_context
 

@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.director
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     ConfigFiles,
     serialize_config,
 )

@@ -14,7 +14,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault_options, part, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.stop_condition import SPEC, StopCondition
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from unit.closed_port import CLOSED
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"

@@ -25,7 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.s
     describe_coverage,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.spool import Spool, is_confirmed
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary_audit
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import audit as canary_audit
 
 TOKEN = "hvs." + "T" * 24
 START = 1_795_485_600

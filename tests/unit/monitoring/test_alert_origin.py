@@ -8,8 +8,8 @@ from __future__ import annotations
 import json
 
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alert_origin import COLLECTION_ALERTS
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import find_routes
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import find_routes
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.origin import COLLECTION_ALERTS
 from tools.checkout import ROOT
 
 FILES = [yaml.safe_load(path.read_text()) for path in ROOT.glob("roles/*/files/*.rules.yml")]

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     JSM,
     Secrets,
     build_alertmanager_config,

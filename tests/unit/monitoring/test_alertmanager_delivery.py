@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     Secrets,
     build_alertmanager_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_delivery import Counts, judge
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_setup import _is_packaged
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import Counts, judge
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.setup import _is_packaged
 
 CASES = {
     "alone": ("webhook", (0, 0, 0), (1, 1, 0), "accepted", "accepted"),

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Change, Content
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     AlertmanagerServer,
     ConfigFiles,
     compute_config_hash,

@@ -14,10 +14,10 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     AlertmanagerServer,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_setup import configure
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.setup import configure
 
 Install = Callable[..., tuple[dict[str, Any], str]]
 KINDS = {"page": "webhook", "hook": "webhook", "beat": "heartbeat", "spare": "heartbeat"}

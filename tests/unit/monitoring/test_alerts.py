@@ -10,8 +10,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager, Receiver
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import api as alerts
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import (
+    Alertmanager,
+    Receiver,
+)
 
 URL = "https://alertmanager.example.com:9093"
 MARKER = "drill-20261127T221500Z"

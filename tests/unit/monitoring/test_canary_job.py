@@ -21,8 +21,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultPermissionError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import canary
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary_settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites
 
 READ, CREDENTIAL, REVOKE = "kv/custodes-canary", "db/creds/c", "sys/leases/revoke/db/creds/c/1"

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import pytest
 from ansible.errors import AnsibleFilterError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import Alertmanager
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from tools.checkout import ROOT
 from unit.modules.runner import Runner
 from unit.monitoring.test_alertmanager_files import GROUP, Site

@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import monitoring_rules
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.budget import describe_late_alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.overrides import THRESHOLD
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rules import components
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.targets import EXPECTED
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.budget import describe_late_alerts
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.overrides import THRESHOLD
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rules import components
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.targets import EXPECTED
 from lab.situations import read_rules
 
 SOURCE = {"groups": [{"name": "all", "rules": read_rules()}]}

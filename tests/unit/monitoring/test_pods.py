@@ -13,7 +13,7 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.formats import hcl
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager_routing import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import (
     parse_config,
     route_alert,
 )
@@ -38,7 +38,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
     Found,
     Workload,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Target
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Target
 
 OWN_JOB = "m/custodes.v.vault"
 LISTENER = 'listener "tcp" {\n  address = "[::]:8200" # the API\n}\n'

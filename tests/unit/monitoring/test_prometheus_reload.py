@@ -11,15 +11,18 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import (
     ConfigStatus,
     Http,
     Prometheus,
     Rule,
     parse_duration,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.reload import Reload, get_latest_mtime
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rule_files import read_rules
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.reload import (
+    Reload,
+    get_latest_mtime,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.rule_files import read_rules
 from unit.closed_port import CLOSED
 from unit.notify.webserver import serving
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.plan import choose_reload
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rule_paths import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.plan import choose_reload
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.rule_paths import (
     MAIN_FILE,
     add_entries,
     choose_directory,

@@ -14,7 +14,11 @@ import yaml
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import FilterModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.rules import components, jobs, select
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rules import (
+    components,
+    jobs,
+    select,
+)
 
 ROLE = Path(__file__).resolve().parents[3] / "roles" / "monitoring_rules"
 SOURCE: dict[str, Any] = yaml.safe_load((ROLE / "files" / "monitoring-health.rules.yml").read_text())

@@ -5,7 +5,7 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.addresses import spelled_as
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from unit.recovery.test_settings import read

@@ -12,9 +12,9 @@ from typing import Optional
 
 from ...base.errors import AlertingError
 from ...base.times import format_time, parse_exact_time
-from ..alertmanager_own import HEARTBEAT_ALERTS
-from ..alertmanager_routing import Route, iter_matchers, iter_silence_matchers, list_ordinary_receivers, route_alert
-from ..matchers import Labels, matches
+from ..alertmanager.own import HEARTBEAT_ALERTS
+from ..alertmanager.routing import Route, iter_matchers, iter_silence_matchers, list_ordinary_receivers, route_alert
+from ..prometheus.matchers import Labels, matches
 from .failures import Failure
 from .outcomes import LATE, NOBODY, PAGED, UNKNOWN, Outcome, format_bound
 from .relabeling import relabel

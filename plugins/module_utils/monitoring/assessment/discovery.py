@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ..prometheus import Prometheus
+from ..prometheus.api import Prometheus
 
 EXPIRIES = "certmanager_certificate_expiration_timestamp_seconds|x509_cert_not_after|probe_ssl_earliest_cert_expiry"
 

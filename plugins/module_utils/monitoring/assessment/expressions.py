@@ -12,8 +12,8 @@ import math
 import re
 from dataclasses import dataclass, field
 
-from ..matchers import BRACES, STRING, Matcher, parse_matchers
-from ..prometheus import parse_duration
+from ..prometheus.api import parse_duration
+from ..prometheus.matchers import BRACES, STRING, Matcher, parse_matchers
 
 Selector = tuple[Matcher, ...]
 

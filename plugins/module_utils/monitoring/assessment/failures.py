@@ -10,8 +10,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from dataclasses import dataclass, field
 from typing import NamedTuple, Optional
 
-from ..budget import OBJECTIVE
-from ..matchers import Matcher, require
+from ..alerts.budget import OBJECTIVE
+from ..prometheus.matchers import Matcher, require
 from .discovery import EXPIRIES
 from .nodes import Estate, Node, Reading, View
 from .outcomes import NOBODY, NOT_SCRAPED, UNKNOWN, Outcome

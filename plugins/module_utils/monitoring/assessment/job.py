@@ -14,7 +14,7 @@ from typing import Any
 
 from ...base.errors import AlertingError
 from ...base.times import format_utc
-from ..rules import reject_unknown
+from ..alerts.rules import reject_unknown
 from .delivery import Delivery, is_heartbeat
 from .failures import ROWS, Failure, Failures, Row
 from .nodes import Estate

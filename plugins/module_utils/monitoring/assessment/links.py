@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 from ...base.errors import AlertingError
 from ...net.http_api import Connect
 from ...net.transport import HttpError
-from ..prometheus import Http
+from ..prometheus.api import Http
 
 _TRUST = r"(?m)^ +(ca|ca_file|ca_ref|insecure_skip_verify(?=: true)):"
 _LOGIN = r"(?m)^[ -]+(basic_auth|authorization|oauth2|sigv4|http_headers|cert_file):"

@@ -14,9 +14,9 @@ from typing import Any, NamedTuple, Optional
 from urllib.parse import parse_qs, urlsplit
 
 from ...base.errors import AlertingError
-from ..alertmanager_routing import iter_matchers, iter_silence_matchers
-from ..matchers import Labels, Matcher
-from ..prometheus import Target
+from ..alertmanager.routing import iter_matchers, iter_silence_matchers
+from ..prometheus.api import Target
+from ..prometheus.matchers import Labels, Matcher
 from .relabeling import relabel
 from .series import query_bounded
 from .stack import Monitor, Server, Stack

@@ -21,7 +21,7 @@ from typing import Any, NamedTuple, Optional
 from ...base.errors import AlertingError
 from ...base.files import new_file
 from ...base.text import shorten_output
-from ..matchers import BRACES, Labels, format_selector, parse_matchers, require
+from ..prometheus.matchers import BRACES, Labels, format_selector, parse_matchers, require
 from .expressions import move_clock
 from .rulebook import LoadedRule
 from .series import Line

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from typing import Any, Optional
 
 from ...base.errors import AlertingError
-from ..matchers import Labels, match_regex
+from ..prometheus.matchers import Labels, match_regex
 
 
 def get_external_labels(config: Mapping[str, Any]) -> Labels:

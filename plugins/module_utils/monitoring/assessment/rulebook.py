@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...base.errors import AlertingError
-from ..matchers import Labels, matches
+from ..prometheus.matchers import Labels, matches
 from .expressions import Inputs, Selector, find_inputs
 
 

@@ -10,8 +10,8 @@ from collections.abc import Callable, Collection, Iterable
 from typing import NamedTuple, Optional
 
 from ...base.errors import AlertingError
-from ..matchers import Labels, Matcher, format_selector
-from ..prometheus import Sample, Target
+from ..prometheus.api import Sample, Target
+from ..prometheus.matchers import Labels, Matcher, format_selector
 from .expressions import Selector
 from .stack import Monitor
 

@@ -15,8 +15,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ...base.errors import AlertingError
-from ..matchers import Labels, matches, require
-from ..prometheus import Target, parse_duration
+from ..prometheus.api import Target, parse_duration
+from ..prometheus.matchers import Labels, matches, require
 from .promtool import Course, Fired, Promtool, Timing
 from .rulebook import LoadedRule
 from .series import Copier, Effect, Series, identify

@@ -18,11 +18,11 @@ from ...base.errors import AlertingError
 from ...base.times import parse_exact_time
 from ...base.untrusted import DataError, load_json
 from ...net.http_api import Connect
-from ..alertmanager_routing import select_routing, select_sections
-from ..coverage import DISCOVERY_SECONDS
-from ..matchers import Labels, format_selector, require
+from ..alertmanager.routing import select_routing, select_sections
 from ..pods.servers import Servers
-from ..prometheus import Http, Prometheus, Response, Target
+from ..prometheus.api import Http, Prometheus, Response, Target
+from ..prometheus.coverage import DISCOVERY_SECONDS
+from ..prometheus.matchers import Labels, format_selector, require
 from .discovery import Systems, discover
 from .links import find_link_problem
 from .rulebook import Rulebook

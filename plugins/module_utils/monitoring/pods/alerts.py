@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ...net.kubernetes_objects import Object
-from ..matchers import Labels, format_selector, require
-from ..rules import restrict_instances
-from ..targets import EXPECTED
+from ..alerts.rules import restrict_instances
+from ..alerts.targets import EXPECTED
+from ..prometheus.matchers import Labels, format_selector, require
 from .record import Record
 from .workloads import BACKUP, VAULT, Workload
 

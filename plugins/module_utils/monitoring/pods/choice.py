@@ -10,14 +10,14 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...net.kubernetes_objects import Object, get_field
-from ..alertmanager_own import HEARTBEAT_ALERTS
+from ..alertmanager.own import HEARTBEAT_ALERTS
+from ..alerts.rules import check_job_names, get_names
 from ..assessment.relabeling import get_external_labels
 from ..assessment.stack import Monitor
-from ..coverage import JOBS
-from ..matchers import Labels
-from ..plan import describe_selection
-from ..rules import check_job_names, get_names
-from ..selection import PREMISES, Installed, Selection
+from ..prometheus.coverage import JOBS
+from ..prometheus.matchers import Labels
+from ..prometheus.plan import describe_selection
+from ..prometheus.selection import PREMISES, Installed, Selection
 from .alerts import PodRules
 from .record import Record
 from .servers import Servers

@@ -15,7 +15,7 @@ from pathlib import Path
 from ...base.errors import AlertingError
 from ...base.text_files import select_certificates
 from ...net.kubernetes_objects import Object, get_field
-from ..alertmanager_routing import parse_config
+from ..alertmanager.routing import parse_config
 from ..assessment.rulebook import Rulebook
 from ..assessment.stack import Access, Monitor, Server, Stack
 from . import scraping

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from ...base.errors import AlertingError
 from ...net.kubectl_objects import list_objects, send_objects
 from ...net.kubernetes_objects import Object, get_field, name_object
-from ..matchers import Labels
+from ..prometheus.matchers import Labels
 from .scraping import CA_NAME
 from .selectors import choose_labels
 from .servers import GROUP, Servers

@@ -9,11 +9,11 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ...net.kubernetes_objects import Object
-from ..alertmanager import GROUP_INTERVAL
-from ..alertmanager_own import build_test_routes
-from ..alertmanager_routing import Route, iter_matchers, route_alert
-from ..budget import GROUP_WAIT
-from ..matchers import Labels, format_selector, require
+from ..alertmanager.config import GROUP_INTERVAL
+from ..alertmanager.own import build_test_routes
+from ..alertmanager.routing import Route, iter_matchers, route_alert
+from ..alerts.budget import GROUP_WAIT
+from ..prometheus.matchers import Labels, format_selector, require
 from .choice import OWN_LABEL
 
 _FAST = {"group_by": ["..."], "group_wait": f"{GROUP_WAIT}s", "group_interval": GROUP_INTERVAL}

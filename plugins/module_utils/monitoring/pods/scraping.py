@@ -8,9 +8,9 @@ from __future__ import annotations
 import re
 
 from ...net.kubernetes_objects import Object
+from ..alerts.budget import SCRAPE_INTERVAL, SCRAPE_TIMEOUT
 from ..assessment.stack import Monitor
-from ..budget import SCRAPE_INTERVAL, SCRAPE_TIMEOUT
-from ..prometheus import Target
+from ..prometheus.api import Target
 from .workloads import SHIPPER, VAULT, Found, Workload
 
 CA_NAME, CA_KEY = "custodes-vault-ca", "ca.crt"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ...base.errors import AlertingError
 from ...net.kubernetes_objects import Object
-from ..matchers import Labels
+from ..prometheus.matchers import Labels
 
 
 def choose_labels(owner: Object, prefix: str, namespace_labels: Labels, given: Labels) -> dict[str, str]:

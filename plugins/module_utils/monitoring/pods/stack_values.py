@@ -11,14 +11,14 @@ from typing import Any
 
 from ...base.errors import AlertingError
 from ...net.kubernetes_objects import Object, get_field
-from ..alertmanager import HEARTBEAT
-from ..alertmanager_own import HEARTBEAT_ALERTS
-from ..alertmanager_routing import route_alert
+from ..alertmanager.config import HEARTBEAT
+from ..alertmanager.own import HEARTBEAT_ALERTS
+from ..alertmanager.routing import route_alert
+from ..alerts.budget import GROUP_WAIT, SCRAPE_INTERVAL
 from ..assessment.delivery import Delivery
 from ..assessment.relabeling import relabel
 from ..assessment.stack import Stack
-from ..budget import GROUP_WAIT, SCRAPE_INTERVAL
-from ..matchers import Labels
+from ..prometheus.matchers import Labels
 from .routes import Routes, is_from_resource
 from .selectors import choose_labels
 from .servers import GROUP, Pod, Servers

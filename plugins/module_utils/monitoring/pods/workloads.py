@@ -14,7 +14,7 @@ from ...net.kubectl import Kubectl
 from ...net.kubectl_objects import list_objects
 from ...net.kubernetes_objects import Object, get_field
 from ...vault.statefulset import SERVER_CONTAINERS, SNAPSHOT_CRONJOB, list_pod_names, read_api
-from ..prometheus import Target
+from ..prometheus.api import Target
 
 VAULT, SHIPPER, BACKUP = "vault", "fluent-bit", "vault_snapshot"
 """The kinds of workloads, as the discovery names them."""

@@ -10,8 +10,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..base.errors import AlertingError
-from .prometheus import parse_duration
+from ...base.errors import AlertingError
+from ..prometheus.api import parse_duration
 from .rules import check_labels, reject_unknown
 
 THRESHOLD = re.compile(r"(?<=[ (])\(([0-9][0-9. *]*)\)")

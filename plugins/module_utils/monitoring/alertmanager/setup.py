@@ -11,18 +11,18 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from ..base.errors import AlertingError
-from ..base.install import build_diff
-from ..base.owned_files import Change
-from .alertmanager import (
+from ...base.errors import AlertingError
+from ...base.install import build_diff
+from ...base.owned_files import Change
+from .config import (
     Secrets,
     build_alertmanager_config,
     describe_exposed_urls,
     describe_opsgenie_use,
     read_minor_version,
 )
-from .alertmanager_files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config
-from .alertmanager_own import check_own_values, check_receiver_types, describe_exposed_secrets, describe_narrowed_rules
+from .files import AlertmanagerServer, ConfigFiles, format_for_diff, serialize_config
+from .own import check_own_values, check_receiver_types, describe_exposed_secrets, describe_narrowed_rules
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
 """Runs a command, and returns its exit code and output. Raises AlertingError if the program does not exist."""

@@ -10,8 +10,8 @@ import os
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from ..base.errors import AlertingError
-from .prometheus import ConfigStatus
+from ...base.errors import AlertingError
+from .api import ConfigStatus
 from .rule_files import Comparison, RulesByPath
 
 _POLL_SECONDS = 0.5

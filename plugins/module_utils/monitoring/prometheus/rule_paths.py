@@ -15,7 +15,7 @@ from glob import glob
 from pathlib import Path
 from typing import Any
 
-from ..base.errors import AlertingError
+from ...base.errors import AlertingError
 from .coverage import TEXT_FILES
 
 # Only the controller edits the file, and it always has PyYAML.

@@ -12,15 +12,15 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from ..base.errors import AlertingError
-from ..base.service_paths import resolve
-from ..base.untrusted import load_json
+from ...base.errors import AlertingError
+from ...base.service_paths import resolve
+from ...base.untrusted import load_json
+from ..alertmanager.routing import select_routing
+from ..alerts.rules import DEFAULT_COMPONENT, check_job_names, get_names
 from . import coverage, rule_paths
-from .alertmanager_routing import select_routing
+from .api import Http, Prometheus, Target
 from .process import find_process, find_promtool
-from .prometheus import Http, Prometheus, Target
 from .rule_files import read_text
-from .rules import DEFAULT_COMPONENT, check_job_names, get_names
 from .selection import Installed, Selection, parse_installed
 
 AUTO = "auto"

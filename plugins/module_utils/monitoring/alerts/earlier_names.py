@@ -13,8 +13,8 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from ..base.errors import AlertingError
-from ..base.renamed import ALERTS
+from ...base.errors import AlertingError
+from ...base.renamed import ALERTS
 
 _MATCHER = re.compile(r"""(?<![^\s{,])("?alertname"?\s*)(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|[^\s,}]+)""")
 _BOTH_NAMES = {name: f"({earlier}|{today})" for earlier, today in ALERTS.items() for name in (earlier, today)}

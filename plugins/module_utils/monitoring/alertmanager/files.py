@@ -21,16 +21,16 @@ from dataclasses import replace
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..base.directories import Directory, open_directory
-from ..base.errors import AlertingError, FileError
-from ..base.files import explain
-from ..base.install import NOT_OURS, apply_changes, is_pending, roll_back, validation_directory
-from ..base.owned_files import Change, Content, put, read
-from ..base.paths import remove_empty_directory, set_up_directory
-from ..base.redaction import hide_url
-from ..base.service_paths import is_exposed
-from ..base.untrusted import load_json
-from .prometheus import Http
+from ...base.directories import Directory, open_directory
+from ...base.errors import AlertingError, FileError
+from ...base.files import explain
+from ...base.install import NOT_OURS, apply_changes, is_pending, roll_back, validation_directory
+from ...base.owned_files import Change, Content, put, read
+from ...base.paths import remove_empty_directory, set_up_directory
+from ...base.redaction import hide_url
+from ...base.service_paths import is_exposed
+from ...base.untrusted import load_json
+from ..prometheus.api import Http
 
 SIGNATURE = b"# Written by custodes.security_dr.alertmanager_config,"
 """Identifies the files of every release, so it must never change. The rest of the line differs between releases."""

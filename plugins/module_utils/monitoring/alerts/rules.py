@@ -10,7 +10,7 @@ import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from ..base.errors import AlertingError
+from ...base.errors import AlertingError
 
 DEFAULT_COMPONENT = "prometheus"
 """The component whose rules are installed on every Prometheus server."""

@@ -13,14 +13,14 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 from urllib.parse import urlencode
 
-from ..base import durations
-from ..base.errors import AlertingError
-from ..base.redaction import HIDDEN, hide_url
-from ..base.times import parse_timestamp
-from ..base.untrusted import DataError, load_json
-from ..net import http_api, transport
-from ..net.addresses import normalize_address
-from ..net.tls import create_tls_context
+from ...base import durations
+from ...base.errors import AlertingError
+from ...base.redaction import HIDDEN, hide_url
+from ...base.times import parse_timestamp
+from ...base.untrusted import DataError, load_json
+from ...net import http_api, transport
+from ...net.addresses import normalize_address
+from ...net.tls import create_tls_context
 
 Response = tuple[int, str]
 """An HTTP status and a body."""

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from .prometheus import parse_duration
+from ..prometheus.api import parse_duration
 
 OBJECTIVE = 120
 """Maximum seconds from a fault to the receiver."""

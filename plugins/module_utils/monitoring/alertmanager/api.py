@@ -17,11 +17,11 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
-from ..base.errors import AlertingError
-from ..base.times import format_exact_time
-from ..base.untrusted import DataError, check_types, check_value_count, load_json, sanitize
-from ..net.http_api import basic_login
-from .prometheus import Response
+from ...base.errors import AlertingError
+from ...base.times import format_exact_time
+from ...base.untrusted import DataError, check_types, check_value_count, load_json, sanitize
+from ...net.http_api import basic_login
+from ..prometheus.api import Response
 
 Send = Callable[..., Response]
 """Sends a request: method, path and optionally a JSON body."""

@@ -15,13 +15,13 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ..base.errors import AlertingError
-from ..base.untrusted import load_json
-from .assessment.discovery import discover
+from ...base.errors import AlertingError
+from ...base.untrusted import load_json
+from ..alerts.rules import JOB_NAME, rename_jobs, restrict_instances
+from ..assessment.discovery import discover
+from .api import Prometheus
 from .coverage import JOBS, KINDS, TEXT_FILES
-from .prometheus import Prometheus
 from .rule_paths import FILES, MAIN_FILE
-from .rules import JOB_NAME, rename_jobs, restrict_instances
 
 _RECORD = "# Targets of these rules, for the next run: "
 _SELECTORS = {

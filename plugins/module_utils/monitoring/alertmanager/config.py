@@ -15,12 +15,14 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..base.errors import AlertingError
-from ..base.module_options import list_unknown
-from ..base.redaction import looks_like_token
-from ..base.secret_values import clean_secret
-from .alert_origin import COLLECTION_ALERTS
-from .alertmanager_own import (
+from ...base.errors import AlertingError
+from ...base.module_options import list_unknown
+from ...base.redaction import looks_like_token
+from ...base.secret_values import clean_secret
+from ..alerts.earlier_names import match_both_names
+from ..alerts.origin import COLLECTION_ALERTS
+from .api import API, OPSGENIE_ENDS
+from .own import (
     HEARTBEAT_ALERTS,
     INFO_INHIBITOR,
     asks_for,
@@ -33,9 +35,7 @@ from .alertmanager_own import (
     resolve_own_config,
     split_inhibit_rule,
 )
-from .alertmanager_templates import OPSGENIE, PAGERDUTY, SLACK
-from .alerts import API, OPSGENIE_ENDS
-from .earlier_names import match_both_names
+from .templates import OPSGENIE, PAGERDUTY, SLACK
 
 NULL_RECEIVER = "null"
 JSM = "https://api.atlassian.com/jsm/ops/integration/"

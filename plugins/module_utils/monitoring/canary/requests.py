@@ -10,12 +10,12 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, Optional
 
-from ..base.errors import CustodesError, VaultApiError
-from ..base.untrusted import check_types
-from ..vault import auth
-from ..vault.audit import CANARY, MARKER, MARKER_FIELD
-from ..vault.client import VaultClient
-from .canary_settings import Settings
+from ...base.errors import CustodesError, VaultApiError
+from ...base.untrusted import check_types
+from ...vault import auth
+from ...vault.audit import CANARY, MARKER, MARKER_FIELD
+from ...vault.client import VaultClient
+from .settings import Settings
 
 _BATCH_PREFIXES = ("hvb.", "b.")
 _OWNER = {"owner": CANARY}

@@ -20,11 +20,11 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 from urllib.parse import quote
 
-from ..base.errors import AlertingError
-from ..base.untrusted import DataError, check_types, check_value_count, load_json
-from .alertmanager_own import HEARTBEAT_ALERTS, TEST_LABEL, TEST_SECONDS, encode_receiver
-from .alertmanager_routing import Route, find_routes, is_silenced_by
-from .alerts import Alertmanager, Receiver, Send, filter_by_labels, wait_for
+from ...base.errors import AlertingError
+from ...base.untrusted import DataError, check_types, check_value_count, load_json
+from .api import Alertmanager, Receiver, Send, filter_by_labels, wait_for
+from .own import HEARTBEAT_ALERTS, TEST_LABEL, TEST_SECONDS, encode_receiver
+from .routing import Route, find_routes, is_silenced_by
 
 ALERT_NAME = "DeliveryTest"
 ALERT_SECONDS = 900

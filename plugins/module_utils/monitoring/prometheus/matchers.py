@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple, Optional
 
-from ..base.errors import AlertingError
+from ...base.errors import AlertingError
 
 Labels = Mapping[str, str]
 

@@ -10,10 +10,10 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any
 
-from ..base.errors import AlertingError
-from .assessment.discovery import Systems, discover
-from .prometheus import Prometheus, Target
-from .rules import get_names
+from ...base.errors import AlertingError
+from ..alerts.rules import get_names
+from ..assessment.discovery import Systems, discover
+from .api import Prometheus, Target
 
 WAIT_SECONDS = 20.0
 """Time for the discovery, one scrape interval of the role, and its scrape timeout."""

@@ -10,9 +10,9 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ..base.errors import AlertingError
-from .alertmanager_routing import list_ordinary_receivers, parse_config, route_alert
-from .prometheus import parse_duration
+from ...base.errors import AlertingError
+from ..alertmanager.routing import list_ordinary_receivers, parse_config, route_alert
+from ..prometheus.api import parse_duration
 from .rules import restrict_instances
 
 _RATE = re.compile(r'(\brate\(\w+\{job="([^"]*)"[^}]*\})\[1m\]')

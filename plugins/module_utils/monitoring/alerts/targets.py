@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..base.errors import AlertingError
+from ...base.errors import AlertingError
 from .rules import DEFAULT_COMPONENT, get_names, jobs, reject_unknown
 
 EXPECTED = "security:job_targets:expected"

@@ -12,10 +12,10 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
-from ..base.errors import AlertingError
-from .alertmanager_own import list_integrations
-from .matchers import Labels, Matcher, matches, parse_matchers
-from .prometheus import parse_duration
+from ...base.errors import AlertingError
+from ..prometheus.api import parse_duration
+from ..prometheus.matchers import Labels, Matcher, matches, parse_matchers
+from .own import list_integrations
 
 try:
     import yaml

@@ -14,8 +14,8 @@ from contextlib import suppress
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..base import textfile
-from ..base.errors import (
+from ...base import textfile
+from ...base.errors import (
     Code,
     ConfigError,
     CustodesError,
@@ -25,16 +25,16 @@ from ..base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
-from ..base.files import read_own_json, write_json
-from ..base.times import format_now
-from ..base.untrusted import DataError
-from ..net.deadline import run_within
-from ..notify import heartbeat
-from ..vault import sites
-from ..vault.client import VaultClient
-from .canary_audit import check_delivery
-from .canary_requests import Steps
-from .canary_settings import Settings
+from ...base.files import read_own_json, write_json
+from ...base.times import format_now
+from ...base.untrusted import DataError
+from ...net.deadline import run_within
+from ...notify import heartbeat
+from ...vault import sites
+from ...vault.client import VaultClient
+from .audit import check_delivery
+from .requests import Steps
+from .settings import Settings
 
 STEP_SECONDS = 10.0
 """Time limit of a step, including name resolution, all of its requests and their retries."""

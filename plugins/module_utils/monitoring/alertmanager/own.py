@@ -16,9 +16,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Optional
 from urllib.parse import quote
 
-from ..base.errors import AlertingError
-from .alert_origin import COLLECTION_ALERTS, OTHER_ALERTS
-from .alertmanager_files import PUBLIC_OPTION, PUBLIC_SECTIONS
+from ...base.errors import AlertingError
+from ..alerts.origin import COLLECTION_ALERTS, OTHER_ALERTS
+from .files import PUBLIC_OPTION, PUBLIC_SECTIONS
 
 # These patterns match the end of a path such as receivers.slack_configs.api_url.
 _MASKED_OPTION = (
