@@ -28,6 +28,7 @@ _READY_VAULT_PODS = (
 )
 _NOT_A_BACKEND = r"local|(file|stdout|null|counter|flowcounter|prometheus_exporter)[.][0-9]+"
 _BACKEND_WORDS = {"loki": "loki", "loki-ready": "loki", "search": r"\bes\b|elastic|opensearch"}
+_LOGIN = r"(?m)^  (authorization|bearer_token|http_headers)"
 _RETRIES_PER_SECOND = 0.2
 _PROBE_SECONDS = 13
 """Two failed readiness probes, with the defaults of the charts."""
@@ -351,7 +352,7 @@ def _seal_vault(node: Node) -> Failure:
             else:
                 failure.perhaps += refusal
                 failure.condition = f"the module of the probe rejects the status {status}"
-        elif view.target.pool in view.monitor.pools_with_login and not view.is_probe:
+        elif re.search(_LOGIN, view.monitor.pools.get(view.target.pool, "")) and not view.is_probe:
             # A sealed node cannot check the token.
             failure.effects += _stop(Node(None, [view]))
         else:

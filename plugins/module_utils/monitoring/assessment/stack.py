@@ -80,7 +80,7 @@ class Monitor:
     """A Prometheus server.
 
     Attributes:
-        pools_with_login: the scrape jobs that send a token.
+        pools: the text of each scrape job, which may contain secrets. The jobs of scrape_config_files are missing.
         notifiers: the Alertmanagers that get its alerts. `unread_notifiers` has the errors of the others.
         link_problems: for each Alertmanager, a reason why the alerts may not arrive, or "".
     """
@@ -92,7 +92,7 @@ class Monitor:
     rulebook: Rulebook
     systems: Systems
     targets: dict[tuple[str, str], Target]
-    pools_with_login: set[str]
+    pools: dict[str, str] = field(repr=False)
     notifiers: list[Notifier] = field(default_factory=list)
     unread_notifiers: list[str] = field(default_factory=list)
     link_problems: dict[Notifier, str] = field(default_factory=dict)
@@ -221,7 +221,7 @@ class Stack:
             rulebook,
             discover(api),
             {(target.job, target.instance): target for target in targets},
-            _find_pools_with_login(config),
+            _split_pools(config),
         )
         self.monitors.append(monitor)
         return monitor
@@ -281,7 +281,6 @@ def _match_start_time(monitor: Monitor, target: Target, known: Sequence[Server])
     return found[0] if len(found) == 1 else None
 
 
-def _find_pools_with_login(config: str) -> set[str]:
+def _split_pools(config: str) -> dict[str, str]:
     jobs = select_sections(config, "scrape_configs").split("\n- job_name: ")[1:]
-    with_login = (job for job in jobs if re.search(r"(?m)^  (authorization|bearer_token|http_headers)", job))
-    return {job.partition("\n")[0].strip("'\"") for job in with_login}
+    return {job.partition("\n")[0].strip("'\""): job for job in jobs}
