@@ -141,12 +141,13 @@
           vars:
             __custodes_keeps_code: false
 
+        # ansible-core 2.16 runs a rescue only on the hosts that have failed.
         - name: Fail after the rollback
           ansible.builtin.fail:
             msg: >-
-              Cannot set up the snapshots: see the error above. Each host has its previous configuration again, and the kit holds the
-              logins that this run has created. Fix the cause, and run the playbook again. If the plan has issued a secret ID, then replace
-              your copies of the kit.
+              Cannot set up the snapshots: see the error above. {{ inventory_hostname }} has its previous configuration again.
+              The kit holds the logins that this run has created. Fix the cause, and run the playbook again.
+              If the plan has issued a secret ID, then replace your copies of the kit.
 
 - name: Save the servers, so that the kit can rebuild them
   hosts: "{{ ['localhost'] + __vault_protect_saved if __vault_protect_plan.continues | default(false) and __vault_protect_saved else '!all' }}"
