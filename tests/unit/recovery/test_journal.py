@@ -232,6 +232,18 @@ class TestStep:
         journal = recovery.step("Read", {}, {"secrets": [READABLE_CANARY, READABLE_CANARY]}, time_at(14))["journal"]
         assert journal["readable_at"] == time_at(14).isoformat(timespec="milliseconds")
 
+    @pytest.mark.parametrize(
+        ("steps", "seconds"), [(["Read"], 14), (["Read", "Issue"], 2001), (["Restart", "Read"], 2001)]
+    )
+    def test_a_resumed_run_keeps_the_time_if_it_only_reads_again(self, recovery, steps, seconds):
+        recovery.start(NODES, START)
+        recovery.step("Read", {}, {"secrets": [READABLE_CANARY]}, time_at(14))
+        recovery.start(NODES, time_at(1000))
+        for moment, name in enumerate(steps, 2000):
+            facts = {"readable_at": None} if name == "Restart" else {"secrets": [READABLE_CANARY]}
+            journal = recovery.step(name, {}, facts, time_at(moment))["journal"]
+        assert journal["readable_at"] == time_at(seconds).isoformat(timespec="milliseconds")
+
     @pytest.mark.parametrize("secrets", [[], [READABLE_CANARY, UNREADABLE_CANARY]])
     def test_records_no_time_if_a_canary_is_missing(self, recovery: Recovery, secrets: list[Any]) -> None:
         recovery.start(NODES, START)

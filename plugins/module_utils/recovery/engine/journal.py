@@ -151,9 +151,7 @@ class Journal:
         """Record a step that ends now. It started when the previous step ended. Raises FileError."""
         self.data.update(facts or {})
         if "secrets" in (facts or {}):
-            canaries = self.data["secrets"] or []
-            readable = bool(canaries) and all(canary.get("readable") for canary in canaries)
-            self.data["readable_at"] = now.isoformat(timespec="milliseconds") if readable else None
+            self.data["readable_at"] = self._find_readable_time(name, now)
         start_time = datetime.fromisoformat(self.data["last_at"])
         step = {
             "name": name,
@@ -165,6 +163,19 @@ class Journal:
         self.data["steps"] = [*self.data["steps"], step]
         self.data["last_at"] = now.isoformat(timespec="milliseconds")
         self._write()
+
+    def _find_readable_time(self, name: str, now: datetime) -> str | None:
+        """Return since when the canaries are readable. A resumed run that only repeats a read keeps the time."""
+        canaries = self.data["secrets"] or []
+        if not canaries or not all(canary.get("readable") for canary in canaries):
+            return None
+        earlier = self.data.get("readable_at")
+        this_run = [step for step in self.data["steps"] if step["run"] == self.data["runs"]]
+        is_from_earlier_run = bool(earlier) and all(step["started_at"] >= earlier for step in this_run)
+        is_repeated = any(step["name"] == name for step in self.data["steps"])
+        if is_from_earlier_run and is_repeated:
+            return str(earlier)
+        return now.isoformat(timespec="milliseconds")
 
     def record_facts(self, **facts: Any) -> None:
         """Record facts that a later run needs, such as snapshot, safety_snapshot and restore. Raises FileError."""

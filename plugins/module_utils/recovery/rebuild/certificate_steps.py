@@ -119,7 +119,7 @@ def note_replacement(context: Context) -> None:
     issue(context, {})
     expires_at = min(context.journal.get(RebuildRun).expiries)
     # Clients can read only from now on, so this ends the recovery time.
-    context.record(CERTIFICATE_STEP, {"secrets": context.state["secrets"]}, expires_at=expires_at)
+    context.record(CERTIFICATE_STEP, {"secrets": context.state["secrets"], "readable_at": None}, expires_at=expires_at)
     context.say(["The nodes have the certificates of the cluster's own PKI now, so clients can connect."])
 
 

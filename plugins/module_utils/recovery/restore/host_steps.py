@@ -115,7 +115,7 @@ def note_start(context: Context) -> None:
     if urls := [url for url, host in context.run.hosts.items() if host in started]:
         with suppress(VaultError):
             wait_for(context.pollers(urls), "reachable", min(START_SECONDS, context.settings.wait_timeout))
-        context.record("Start the nodes that were down", nodes=urls)
+        context.record("Start the nodes that were down", {"readable_at": None}, nodes=urls)
 
 
 def request_set_aside(context: Context) -> list[Operation]:
@@ -258,7 +258,7 @@ def note_restart(context: Context) -> None:
         restart_pods(context)
     problems = f"{progress.stop_problem} {list_problems(context.answers)}".strip()
     if not problems:
-        context.record(f"Restart every node: {reason.value}", {"stopped": [], "restarted": True})
+        context.record(f"Restart every node: {reason.value}", {"stopped": [], "restarted": True, "readable_at": None})
     elif reason in (Restart.RAFT_KEYS, Restart.TEMPORARY_NAME):
         # The cluster serves without this restart, and the summary asks for it. A node that stays down fails JOIN.
         context.warn(f"Cannot restart the nodes. {problems}")
