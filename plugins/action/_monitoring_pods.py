@@ -11,7 +11,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import yaml
 from ansible.errors import AnsibleFilterError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
@@ -101,13 +100,12 @@ class ActionModule(Action):
 
     def _install(self, objects: Objects) -> bool:
         settings = self._settings
-        groups = [group for path in settings["sources"] for group in yaml.safe_load(Path(path).read_bytes())["groups"]]
         context = create_tls_context(pem=read_certificates(settings["ca_cert"], "monitoring_ca_cert"))
         addresses = split_list(settings["prometheus"]), split_list(settings["alertmanager"])
+        changes = {"labels": settings["labels"], "overrides": settings["overrides"]}
+        for_trial = partial(monitoring_rules, components=[], prometheus="", _for_trial=True, **changes)
         request = Request(
-            Wishes(
-                {"groups": groups}, split_list(settings["components"]), settings["jobs"], settings["expected_targets"]
-            ),
+            Wishes(split_list(settings["components"]), settings["jobs"], settings["expected_targets"], for_trial),
             Access(*addresses, context, pods=self._servers),
             manifest=Path(settings["manifest"]),
             ignore=split_list(settings["ignore"]),

@@ -33,7 +33,9 @@ options:
     type: str
     required: true
   labels:
-    description: Additional labels for every alert.
+    description:
+      - Additional labels for every alert.
+      - A value can be a dictionary with one value for each severity. In this form, the label can be C(severity) itself.
     type: dict
     default: {}
   overrides:
@@ -105,7 +107,7 @@ def monitoring_rules(
     components: Collection[str],
     prometheus: str,
     jobs: Mapping[str, str] | None = None,
-    labels: Mapping[str, str] | None = None,
+    labels: Mapping[str, Any] | None = None,
     *,
     overrides: Mapping[str, Any] | None = None,
     runbook_url: str = "",
@@ -114,37 +116,48 @@ def monitoring_rules(
     other_jobs: bool = True,
     installed: str = "",
     _plan: Mapping[str, Any] | None = None,
+    _for_trial: bool = False,
 ) -> dict[str, Any]:
-    """Return the rules for one Prometheus server; see DOCUMENTATION. `_plan` is private to the role."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import fitting, targets
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.budget import (
-        describe_late_alerts,
+    """Return the rules for one Prometheus server; see DOCUMENTATION.
+
+    The last two arguments are private to the role. `_for_trial` returns the declarations for making the `_plan`.
+    """
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import (
+        budget,
+        earlier_names,
+        fitting,
+        rendering,
+        targets,
+        trial,
     )
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.earlier_names import (
-        choose_names,
-        rename_alerts,
-    )
-    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.overrides import (
-        apply_overrides,
-    )
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import overrides as changes
+    from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import map_rules
     from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rules import select
 
+    overrides, labels, plan = overrides or {}, labels or {}, _plan or {}
+    by_severity = {name: value for name, value in labels.items() if isinstance(value, Mapping)}
+    fixed_labels = {name: value for name, value in labels.items() if name not in by_severity}
+    discovered = plan.get("jobs", {})
     try:
-        source = rename_alerts(source, choose_names(overrides or {}, installed))
-        discovered = {}
-        if _plan:
-            source = fitting.fit_expressions(source, _plan)
-            discovered = _plan["jobs"]
-        standard = select(source, components, jobs or {}, prometheus, labels or {}, discovered)
-        rules = apply_overrides(standard, overrides or {}, runbook_url, source)
+        source = rendering.declare(source)
+        source = earlier_names.rename_alerts(source, earlier_names.choose_names(overrides, installed))
+        changes.check_overrides(overrides, source)
+        standard = map_rules(source, lambda rule: changes.override_declaration(rule, overrides))
+        if not _for_trial:
+            standard = map_rules(standard, lambda rule: rendering.render(rule, plan))
+            standard = select(standard, components, jobs or {}, prometheus, fixed_labels, discovered)
+        rules = changes.apply_overrides(standard, overrides, runbook_url)
+        rules = changes.label_by_severity(rules, by_severity)
+        if _for_trial:
+            return map_rules(rules, trial.reduce_rule)
         targets.check_cluster_labels(scrape_configs, jobs or {})
         all_jobs = {**discovered, **(jobs or {})}
         expected = targets.count_expected(source, all_jobs, scrape_configs, other_jobs, expected_targets or {})
     except AlertingError as error:
         raise AnsibleFilterError(str(error)) from error
     if _plan:
-        rules = fitting.omit_unfit_alerts(rules, _plan, overrides or {}, Display().warning)
-    for warning in describe_late_alerts(standard, rules):
+        rules = fitting.omit_unfit_alerts(rules, _plan, overrides, Display().warning)
+    for warning in budget.describe_late_alerts(standard, rules):
         Display().warning(warning)
     return targets.add_expected(rules, expected)
 

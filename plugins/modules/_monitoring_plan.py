@@ -51,11 +51,14 @@ options:
     type: list
     elements: str
     default: []
-  counted_jobs:
-    description: Jobs with an expected number of targets.
-    type: list
-    elements: str
-    default: []
+  expected_targets:
+    description: Minimum number of targets, by the job names in the rules.
+    type: dict
+    default: {}
+  rules:
+    description: Declarations of the rules. The module evaluates each new alert on the live data.
+    type: dict
+    required: true
   service:
     description: Name of the systemd service.
     type: str
@@ -84,6 +87,7 @@ EXAMPLES = r"""
 - name: Plan the installation of the rules on a Prometheus
   custodes.security_dr._monitoring_plan:
     url: http://127.0.0.1:9090
+    rules: {groups: []}
 """
 
 RETURN = r"""
@@ -111,7 +115,8 @@ SPEC = {
     "planned_components": {"type": "list", "elements": "str", "default": []},
     "job_names": {"type": "dict", "default": {}},
     "written_jobs": {"type": "list", "elements": "str", "default": []},
-    "counted_jobs": {"type": "list", "elements": "str", "default": []},
+    "expected_targets": {"type": "dict", "default": {}},
+    "rules": {"type": "dict", "required": True},
     "service": {"type": "str", "default": "prometheus"},
     "install": {"type": "bool", "default": False},
     "alertmanagers": {"type": "list", "elements": "str", "default": []},

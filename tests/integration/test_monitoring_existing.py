@@ -19,6 +19,9 @@ import pytest
 import requests
 import yaml
 from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import monitoring_rules
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import (
+    load_declarations,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import api as client
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.plan import make_plan
 from ansible_collections.custodes.security_dr.plugins.modules._monitoring_plan import SPEC
@@ -40,7 +43,7 @@ NODE = "node_boot_time_seconds 1\n"
 @contextmanager
 def start_stack(directory):
     """Start a stack that pages for every alert, and has no rule_files, no cluster label and no reload API."""
-    stack = SimpleNamespace(backend_died=float("inf"))
+    stack = SimpleNamespace(backend_died=float("inf"), certificate="")
     servers = ExitStack()
 
     def serve(text):
@@ -55,7 +58,10 @@ def start_stack(directory):
         )
 
     def probe(instance):
-        return {"targets": [serve("probe_http_status_code 200\n")], "labels": {"instance": instance}}
+        return {
+            "targets": [serve(lambda _path: f"probe_http_status_code 200\n{stack.certificate}")],
+            "labels": {"instance": instance},
+        }
 
     try:
         stack.hooks = servers.enter_context(Receiver())
@@ -98,10 +104,11 @@ def stack(tmp_path_factory):
         yield running
 
 
-def plan(stack, **options):
+def plan(stack, warn=print, changes=None, **options):
     server = client.Prometheus(client.Http(stack.prometheus.url), stack.prometheus.url)
     defaults = {name: option.get("default") for name, option in SPEC.items()}
-    return STANDARD | make_plan(server, {**defaults, "check_mode": False, **options}, None, print)
+    defaults["rules"] = monitoring_rules(load_declarations(), [], "", _for_trial=True, **changes or {})
+    return STANDARD | make_plan(server, {**defaults, "check_mode": False, **options}, None, warn)
 
 
 def list_alerts(planned, **options):
@@ -114,7 +121,7 @@ def test_the_plan_has_what_prometheus_scrapes(stack):
     assert planned["components"] == ["alertmanager", "fluent_bit", "grafana", "host_detection", "vault"]
     assert planned["jobs"]["node"] == ["Linux hosts", "scanned"]
     assert planned["instances"]["alertmanager"] == [stack.alertmanager.address]
-    assert planned["unfit"].keys() == {"HostDetectionMissing", "VaultNoFailureTolerance"}
+    assert planned["unfit"].keys() == {"HostDetectionMissing (critical)", "VaultNoFailureTolerance (warning)"}
     assert stack.hooks.http not in str(planned)
 
 
@@ -185,6 +192,7 @@ def make_playbook(directory, groups, **variables):
 @pytest.mark.extra
 def test_one_run_pages_for_a_dead_log_backend_and_for_nothing_else(tmp_path):
     with start_stack(tmp_path) as stack:
+        stack.certificate = f"probe_ssl_earliest_cert_expiry {time.time() + 86400}\n"
         server, file = stack.prometheus, stack.prometheus.config_file
         text = yaml.safe_dump(json.loads(file.read_text())).replace("rule_files: []", "rule_files: # ours\n- own.yml")
         playbook = make_playbook(tmp_path, ["prometheus", "alertmanager"], monitoring_rules_url=server.url)

@@ -16,7 +16,6 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import budget
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.overrides import THRESHOLD
 from lab.debian import debian_program
 from lab.processes import Server
 from lab.situations import HISTORY, RULE_FILES, SITUATIONS, STEP, Situation, read_rules
@@ -121,14 +120,13 @@ def test_each_fault_fires_its_alert_without_flapping_and_no_near_miss_does(promt
     run(promtool, "test", "rules", *(str(write_situation_test(situation, tmp_path)) for situation in SITUATIONS))
 
 
-def test_each_alert_has_a_situation_with_its_budget_and_threshold() -> None:
+def test_each_alert_has_a_situation_with_its_budget() -> None:
     situations = {situation.alert: situation for situation in SITUATIONS}
     alerts = [rule for rule in ALL_RULES if rule.get("alert") not in (None, "Watchdog")]
     assert sorted(situation.alert for situation in SITUATIONS) == sorted({rule["alert"] for rule in alerts})
     for rule in alerts:
         situation = situations[rule["alert"]]
         assert budget.worst_case_seconds(rule) <= situation.budget, situation
-        assert len(set(THRESHOLD.findall(rule["expr"]))) == bool(situation.threshold), situation
 
 
 @pytest.mark.parametrize("file", RULE_FILES, ids=lambda path: path.name)

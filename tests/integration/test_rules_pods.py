@@ -10,7 +10,6 @@ import re
 import subprocess
 
 import pytest
-import yaml
 from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import monitoring_rules
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.alerts import PodRules
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.record import Record
@@ -20,10 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
     Workload,
 )
 from lab.debian import debian_program
-from lab.playbook import ROOT
 
-FILES = ("monitoring_rules/files/monitoring-health", "vault_snapshot/files/vault-snapshot")
-SOURCE = {"groups": [yaml.safe_load((ROOT / f"roles/{name}.rules.yml").read_text())["groups"][0] for name in FILES]}
 ONE, ZERO = "1+0x30", "0+0x30"
 FALLS, RISES, ENDS = "1+0x20 0+0x10", "0+0x20 1+0x10", "1+0x20 stale"
 """A fault begins after 210 s, and the alerts are read after 260 s."""
@@ -48,11 +44,12 @@ for number in range(2):
     }
 
 
-def play(directory, changes, job="vault", overrides=None, seconds=260):
+def play(directory, changes, job="vault", overrides=None, seconds=260, on_hosts=()):
     """Return each firing alert with its pod or reason. `changes` has new values by a pattern for series."""
     vault = Workload(VAULT, "v", "vault", ["vault-0", "vault-1"], job=job, has_state=True)
     backup = Workload(BACKUP, "v", "vault-snapshot", max_age=180, has_state=True)
-    rules = PodRules(SOURCE, Record("stack", [vault, backup], containers={"prometheus": ["prometheus"]}), "m")
+    rules = PodRules(Record("stack", [vault, backup], list(on_hosts), containers={"prometheus": ["prometheus"]}), "m")
+    del rules.source["groups"][2:]
     rules.expect_pod("m", "prometheus-1", "prometheus")
     rules.expect_daemons("node", {"namespace": "m", "daemonset": "node"})
     (directory / "rules.yml").write_text(
@@ -116,6 +113,13 @@ def test_the_loss_of_kube_state_metrics_resolves_no_page(tmp_path):
 
 def test_a_new_prometheus_does_not_miss_the_targets_that_it_has_not_scraped_yet(tmp_path):
     assert play(tmp_path, {'job="(vault|prometheus)"|kube_': "_"}, seconds=50) == []
+
+
+@pytest.mark.parametrize("overrides", [{}, {"VaultSnapshotStale": {"threshold": "1h"}}])
+@pytest.mark.parametrize(("changes", "reason"), [({"suspend": RISES}, "suspended"), ({"cronjob": "_"}, "deleted")])
+def test_a_cronjob_does_not_wait_like_the_agents_on_hosts(tmp_path, monkeypatch, changes, reason, overrides):
+    monkeypatch.setitem(HEALTHY, "vault_snapshot_last_success_timestamp_seconds", "-100000+0x30")
+    assert play(tmp_path, changes, overrides=overrides, on_hosts=[BACKUP]) == [f"VaultSnapshotStale {reason}"]
 
 
 def test_a_threshold_replaces_only_the_age_of_the_cronjob(tmp_path):

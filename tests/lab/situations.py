@@ -80,7 +80,6 @@ class Situation:
         job: the job of each series that does not name its own.
         series: the values by series.
         budget: maximum seconds from the fault to the receiver.
-        threshold: the meaning of the alert's threshold, if it has one.
     """
 
     alert: str
@@ -89,7 +88,6 @@ class Situation:
     job: str
     series: dict[str, Any] = field(repr=False)
     budget: int = 120
-    threshold: str = ""
 
     def simulate(self) -> Iterator[Series]:
         """Yield all series, including `up`, for the clusters ALERT and ALERT-near-miss."""

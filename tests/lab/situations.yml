@@ -42,7 +42,6 @@ situations:
   - alert: PrometheusSamplesRejected
     fault: Each scrape has samples that are out of order
     near_miss: One scrape has such samples
-    threshold: scrapes with rejected samples in 5 minutes
     job: prometheus
     series:
       prometheus_target_scrapes_sample_out_of_order_total: ["+0", "+1", "+1 +0"]
@@ -50,7 +49,6 @@ situations:
   - alert: PrometheusRemoteWriteFailing
     fault: The remote storage stops accepting samples
     near_miss: The remote storage is 20 s behind
-    threshold: seconds behind
     job: prometheus
     series:
       prometheus_remote_storage_highest_timestamp_in_seconds: "now+0"
@@ -59,7 +57,6 @@ situations:
   - alert: PrometheusDiscoveryFailing
     fault: Service discovery keeps failing
     near_miss: One refresh fails
-    threshold: failed refreshes
     job: prometheus
     series:
       'prometheus_sd_refresh_failures_total{mechanism="dns"}': ["+0", "+0.1 +0 +0 ...", "+0.1 +0"]
@@ -67,7 +64,6 @@ situations:
   - alert: PrometheusRuleEvaluationFailing
     fault: A rule fails in every evaluation
     near_miss: One evaluation fails
-    threshold: failed evaluations in 5 minutes
     job: prometheus
     series:
       'prometheus_rule_evaluation_failures_total{rule_group="g"}': ["+0", "+1", "+1 +0"]
@@ -75,7 +71,6 @@ situations:
   - alert: PrometheusRuleEvaluationsMissed
     fault: A rule group takes twice its interval
     near_miss: Prometheus pauses for 25 s
-    threshold: delays in 10 minutes
     job: prometheus
     series:
       'prometheus_rule_group_iterations_missed_total{rule_group="g"}': ["+0", "+0.1 +0 ...", "+0.2 +0"]
@@ -83,7 +78,6 @@ situations:
   - alert: PrometheusNotificationsFailing
     fault: An Alertmanager refuses the alerts of each minute
     near_miss: One notification fails
-    threshold: failures in 3 minutes
     job: prometheus
     series:
       'prometheus_notifications_errors_total{alertmanager="a"}': ["+0", "+0.1 +0 +0 +0 +0 +0 ...", "+0.1 +0"]
@@ -113,7 +107,6 @@ situations:
   - alert: MonitoringTargetFlapping
     fault: A service is down for 20 s in every 40 s
     near_miss: A service restarts twice
-    threshold: outages or restarts in 10 minutes
     job: loki
     series:
       up: [1, "0 0 1 1 ...", "0 1 1 0 1"]
@@ -121,7 +114,6 @@ situations:
   - alert: HostClockSkew
     fault: A clock jumps by one minute
     near_miss: A clock is off by 3 s
-    threshold: seconds
     job: node
     series:
       node_time_seconds: ["now+0", "now+60", "now+3"]
@@ -138,7 +130,6 @@ situations:
   - alert: FilesystemFillingUp
     fault: A disk will be full in one hour
     near_miss: One large file is written
-    threshold: time until the disk is full
     budget: 900
     job: node
     series:
@@ -149,7 +140,6 @@ situations:
   - alert: FilesystemAlmostFull
     fault: 3% of a disk is free
     near_miss: 8% is free
-    threshold: free share
     job: node
     series:
       'node_filesystem_avail_bytes{mountpoint="/"}': [4000000000, 300000000, 800000000]
@@ -233,7 +223,6 @@ situations:
   - alert: VaultNoFailureTolerance
     fault: One of three voters is lost
     near_miss: One of five voters is lost
-    threshold: voters that the cluster must be able to lose
     job: vault
     series:
       vault_autopilot_failure_tolerance: [2, 0, 1]
@@ -257,7 +246,6 @@ situations:
   - alert: LogPipelinePrimaryLagging
     fault: The primary backend takes 10% of the lines
     near_miss: It takes 60%
-    threshold: delivered share
     job: fluent-bit
     series:
       'fluentbit_output_proc_records_total{name="primary"}': ["+10", "+1", "+6"]
@@ -265,7 +253,6 @@ situations:
   - alert: LogPipelineSecondaryLagging
     fault: The secondary backend takes 10% of the lines
     near_miss: It takes 60%
-    threshold: delivered share
     job: fluent-bit
     series:
       'fluentbit_output_proc_records_total{name="secondary"}': ["+10", "+1", "+6"]
@@ -294,7 +281,6 @@ situations:
   - alert: LogPipelineInputSilent
     fault: A busy input stops
     near_miss: A quiet input gets one burst of lines
-    threshold: scrapes with new records in the hour before the silence
     budget: 3720
     job: fluent-bit
     series:
@@ -304,7 +290,6 @@ situations:
   - alert: LogPipelineQueueFilling
     fault: A queue is 80% full
     near_miss: It is 70% full
-    threshold: free share
     job: fluent-bit
     series:
       'fluentbit_output_chunk_available_capacity_percent{name="primary"}': [100, 20, 30]
@@ -312,7 +297,6 @@ situations:
   - alert: LogPipelineDiskLow
     fault: 8% of the disk of a log host is free
     near_miss: 12% is free
-    threshold: free share
     job: fluent-bit
     series:
       'node_filesystem_avail_bytes{job="node",mountpoint="/"}': [4000000000, 800000000, 1200000000]
@@ -367,7 +351,6 @@ situations:
   - alert: LokiRequestsFailing
     fault: A third of the pushes fail
     near_miss: 2% fail
-    threshold: failed share
     job: loki
     series:
       'loki_request_duration_seconds_count{route="loki_api_v1_push",status_code="204"}': "+2"
@@ -376,7 +359,6 @@ situations:
   - alert: LokiDiscardingSamples
     fault: Loki discards lines every 3 minutes
     near_miss: Loki discards no line
-    threshold: discarded lines in 2 minutes
     job: loki
     series:
       'loki_discarded_samples_total{reason="line_too_long"}': [null, *every-3-minutes, null]
@@ -384,7 +366,6 @@ situations:
   - alert: LokiStorageFailing
     fault: The object store refuses chunks
     near_miss: One flush fails
-    threshold: scrapes with failed flushes in 10 minutes
     job: loki
     series:
       loki_ingester_chunks_flush_failures_total: ["+0", "+1", "+1 +0"]
@@ -392,7 +373,6 @@ situations:
   - alert: LokiCanaryMissingEntries
     fault: loki-canary misses a line every 3 minutes
     near_miss: It finds every line
-    threshold: missing lines in 5 minutes
     job: loki-canary
     series:
       loki_canary_missing_entries_total: ["+0", *every-3-minutes, "+0"]
@@ -407,7 +387,6 @@ situations:
   - alert: CertificateRenewalFailing
     fault: A fifth of the lifetime of a certificate file is left
     near_miss: A third is left
-    threshold: remaining share of the lifetime of a file or Secret
     job: x509-certificate-exporter
     series:
       'x509_cert_not_after{filepath="/etc/tls/shop.pem"}': ["fault+8000000", "fault+2000000", "fault+4000000"]
@@ -416,7 +395,6 @@ situations:
   - alert: CertificateExpiring
     fault: www.example.ca.crt expires in 13 days
     near_miss: It expires in 15 days
-    threshold: remaining time
     job: x509-certificate-exporter
     series:
       'x509_cert_not_after{filepath="/etc/tls/www.example.ca.crt"}': ["fault+2000000", "fault+1123200", "fault+1296000"]
@@ -425,7 +403,6 @@ situations:
   - alert: CertificateAuthorityExpiring
     fault: ca.crt expires in 89 days
     near_miss: www.example.ca.crt expires in 89 days
-    threshold: remaining time
     job: x509-certificate-exporter
     series:
       'x509_cert_not_after{filepath="/etc/tls/ca.crt"}': ["fault+9000000", "fault+7689600", "fault+9000000"]
@@ -434,7 +411,6 @@ situations:
   - alert: VaultSnapshotStale
     fault: The last snapshot is 26 hours old
     near_miss: It is 25 hours old
-    threshold: age
     budget: 660
     job: node
     series:
@@ -460,7 +436,6 @@ situations:
   - alert: VaultLogArchiveUntrusted
     fault: The log archive fails its proof
     near_miss: The last proof is 25 hours old
-    threshold: seconds since the last proof
     job: node
     series:
       'vault_snapshot_log_trusted{destination="s3"}': [1, 0, 1]
@@ -493,7 +468,6 @@ situations:
   - alert: VaultPkiIssuerExpiring
     fault: In 29 days, a role's certificates would outlive their issuer
     near_miss: They would in 31 days
-    threshold: remaining time
     job: node
     series:
       'vault_pki_issuer_usable_until_timestamp_seconds{mount="pki/",behavior="err"}': ["fault+9000000", "fault+2505600", "fault+2678400"]
@@ -501,7 +475,6 @@ situations:
   - alert: VaultPkiCrlExpiring
     fault: An overdue CRL expires in one day
     near_miss: Vault will rebuild it
-    threshold: remaining time
     job: node
     series:
       'vault_pki_crl_next_update_timestamp_seconds{mount="pki/"}': ["fault+259200", "fault+86400", "fault+86400"]
@@ -525,7 +498,6 @@ situations:
   - alert: VaultLeasesGrowing
     fault: A path gains 20,000 leases
     near_miss: A large count is steady
-    threshold: new leases
     job: node
     series:
       vault_snapshot_taken_timestamp_seconds: now-5
@@ -537,7 +509,6 @@ situations:
   - alert: VaultDiskTooSmall
     fault: The database outgrows a disk
     near_miss: A restore fits
-    threshold: free space / database
     job: node
     series:
       vault_snapshot_taken_timestamp_seconds: now-5
@@ -549,7 +520,6 @@ situations:
   - alert: VaultRestoreTestSlow
     fault: A restore test takes 16 minutes
     near_miss: A later one is faster
-    threshold: duration
     job: node
     series:
       vault_snapshot_last_restored_timestamp_seconds: now-5
@@ -560,7 +530,6 @@ situations:
   - alert: VaultRestoreTestStale
     fault: The last restore test passed eight days ago
     near_miss: It passed seven days ago
-    threshold: age
     budget: 660
     job: node
     series:
@@ -584,7 +553,6 @@ situations:
   - alert: VaultSnapshotMetricsMissing
     fault: The timer has not run for 26 hours
     near_miss: It ran 25 hours ago
-    threshold: age
     budget: 3660
     job: node
     series:
@@ -594,7 +562,6 @@ situations:
   - alert: HostDetectionSilent
     fault: The last scan is 15 minutes old
     near_miss: It is 11 minutes old
-    threshold: age
     job: node
     series:
       host_detection_last_run_timestamp_seconds: ["now-60", "now-901", "now-660"]
@@ -626,7 +593,6 @@ situations:
   - alert: HostDetectionBlind
     fault: Scans cannot read a location
     near_miss: The next scan can read it
-    threshold: locations
     budget: 960
     job: node
     series:
@@ -650,7 +616,6 @@ situations:
   - alert: DrillOverdue
     fault: A part last passed 100 days ago
     near_miss: It passed 92 days ago
-    threshold: age
     job: node
     series:
       'custodes_drill_last_passed_timestamp_seconds{part="vault"}': ["now-60", "now-8640001", "now-7948800"]
@@ -658,7 +623,6 @@ situations:
   - alert: DrillFindingsOpen
     fault: Findings are open after 60 days
     near_miss: They are open after 59 days
-    threshold: age
     job: node
     series:
       custodes_drill_open_findings: 2
@@ -697,7 +661,6 @@ situations:
   - alert: VaultCanarySilent
     fault: The canary stops running
     near_miss: One run is skipped
-    threshold: seconds since the last run
     budget: 360
     job: node
     series:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the documentation tables of roles, alerts, metrics, earlier names, and host detection rules.
+"""Generate the tables of the documentation, and the files that derive from the declarations of the alerts.
 
 python -m tools.reference           # write them
 python -m tools.reference --check   # list outdated files, and fail if there are any
@@ -19,10 +19,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     TEMPORARY_DIRECTORIES,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.overrides import THRESHOLD
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import name_runbook
 from lab.attacks import ATTACKS
-from lab.situations import SITUATIONS, read_rules
-from tools import metric_tables
+from lab.situations import SITUATIONS
+from tools import declared_alerts, metric_tables
 from tools.checkout import ROOT
 from tools.earlier_names import earlier_names
 from tools.variable_tables import playbook_variables, synonyms
@@ -101,7 +101,7 @@ def alerts() -> str:
     """Return the table of the tested situations."""
     rows = ["| situation | alert | budget |", "| --- | --- | --- |"]
     for case in SITUATIONS:
-        page = re.sub(r"(?<=.)(?=[A-Z])", "-", case.alert).lower()
+        page = name_runbook(case.alert)
         link = f"[`{case.alert}`](../runbooks/alerts/{page}.md)"
         rows.append(f"| {case.fault} | {link} | {case.budget} s |")
     return "\n".join(rows) + "\n"
@@ -115,23 +115,24 @@ def runbooks() -> str:
 
 def thresholds() -> str:
     """Return the table of the defaults that an operator can override."""
-    meanings = {case.alert: case.threshold for case in SITUATIONS}
     rows = ["| alert | severity | `for` | threshold |", "| --- | --- | --- | --- |"]
-    for rule in read_rules():
-        if "alert" in rule:
-            match = THRESHOLD.search(rule["expr"])
-            if match and rule["alert"] not in meanings:
-                sys.exit(f"Cannot describe the threshold of {rule['alert']}: add it to tests/lab/situations.yml.")
-            number = match[1].replace(" * 86400", "d").replace(" * 3600", "h").replace(" * 60", "m") if match else ""
-            threshold = f"`{number}`: {meanings[rule['alert']]}" if match else ""
-            rows.append(f"| `{rule['alert']}` | {rule['labels']['severity']} | {rule.get('for', '')} | {threshold} |")
+    for rule in declared_alerts.DECLARED:
+        threshold = "`{default}`: {meaning}".format(**rule["threshold"]) if "threshold" in rule else ""
+        rows.append(f"| `{rule['alert']}` | {rule['labels']['severity']} | {rule.get('for', '')} | {threshold} |")
+    return "\n".join(rows) + "\n"
+
+
+def needs() -> str:
+    """Return the table of the alerts that a healthy estate may fire."""
+    rows = ["| alert | needs |", "| --- | --- |"]
+    rows += sorted({f"| `{one['alert']}` | {one['needs']} |" for one in declared_alerts.DECLARED if "needs" in one})
     return "\n".join(rows) + "\n"
 
 
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
     tables = [roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names, playbook_variables, synonyms]
-    tables += metric_tables.TABLES.values()
+    tables += [needs, *metric_tables.TABLES.values()]
     generators = {table.__name__: table for table in tables}
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
@@ -139,12 +140,13 @@ def regenerate(path: Path) -> str:
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
     files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, UPGRADING, RUNBOOKS, *VARIABLES]
-    outdated = [path for path in files if path.read_text() != regenerate(path)]
+    texts = {path: regenerate(path) for path in files} | declared_alerts.generate()
+    outdated = [path for path, text in texts.items() if path.read_text() != text]
     for path in outdated:
         if arguments == ["--check"]:
             print(f"{path.relative_to(ROOT)} is out of date: run `make format` and commit the result")
         else:
-            path.write_text(regenerate(path))
+            path.write_text(texts[path])
             print(f"wrote {path.relative_to(ROOT)}")
     return int(arguments == ["--check"] and bool(outdated))
 

@@ -143,7 +143,7 @@ _FORBIDDEN = re.compile(r"(vault_\w*|root_)?token|\w*key_shares|\w*seal_credenti
 _OUTSIDE_FILES = ("kubeconfig", "cert_auth_public_key", "cert_auth_private_key")
 _COLLECTION_FILES = (
     *("LICENSE", "meta/runtime.yml", "meta/variables.yml", "meta/*requirements.txt", LOCK),
-    *("playbooks/tasks/*.yml", "playbooks/plays/*.yml"),
+    *("playbooks/tasks/*.yml", "playbooks/plays/*.yml", "plugins/module_utils/monitoring/alerts/declared/*.yml"),
     *("plugins/**/*.py", "plugins/**/*.j2", "roles/*/templates/*", "roles/*/files/*", "roles/*/tasks/**/*.yml"),
     *("roles/*/defaults/main.yml", "roles/*/vars/main.yml", "roles/*/handlers/main.yml", "roles/*/meta/*.yml"),
     *("docs/runbooks/**/*.md", "docs/guides/*.md", "docs/reference/*.md", "roles/*/README.md"),

@@ -37,7 +37,7 @@ argument_specs:
         type: dict
         default: {}
       monitoring_rules_labels:
-        description: Additional labels for every alert.
+        description: Additional labels for every alert. A value can be a dictionary by severity, and the label can then be C(severity) itself.
         type: dict
         default: {}
       monitoring_rules_overrides:

@@ -14,7 +14,6 @@
       ca_cert: "{{ monitoring_ca_cert | default('', true) | custodes.security_dr.controller_path }}"
       manifest: "{{ monitoring_rules_kubernetes_manifest }}"
       apply: "{{ monitoring_rules_kubernetes_apply | bool }}"
-      sources: "{{ __monitoring_rules_sources.values() | list }}"
       jobs: "{{ monitoring_rules_jobs }}"
       labels: "{{ monitoring_rules_labels }}"
       overrides: "{{ monitoring_rules_overrides }}"

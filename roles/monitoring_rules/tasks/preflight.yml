@@ -11,7 +11,10 @@
     planned_components: "{{ __monitoring_rules_planned_components | default([]) }}"
     job_names: "{{ monitoring_rules_jobs }}"
     written_jobs: "{{ __monitoring_rules_scrape_configs | map(attribute='job_name') }}"
-    counted_jobs: "{{ monitoring_rules_expected_targets | list }}"
+    expected_targets: "{{ monitoring_rules_expected_targets }}"
+    rules: >-
+      {{ __monitoring_rules_all_rules
+      | custodes.security_dr.monitoring_rules([], '', labels=monitoring_rules_labels, overrides=monitoring_rules_overrides, _for_trial=true) }}
     service: "{{ monitoring_rules_service }}"
     install: "{{ monitoring_rules_install }}"
     alertmanagers: "{{ monitoring_rules_alertmanagers | reject('search', '@') }}"

@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.prove
     RESTORE_TEST,
     make_trial,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.overrides import THRESHOLD
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rendering import THRESHOLD
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.requirements import (
     FREE_SPACE_FACTOR,
 )

@@ -12,7 +12,7 @@ import pytest
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import monitoring_rules
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.budget import describe_late_alerts
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.overrides import THRESHOLD
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rendering import THRESHOLD
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rules import components
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.targets import EXPECTED
 from lab.situations import read_rules
@@ -55,6 +55,40 @@ def test_a_threshold_replaces_the_objective_of_the_agents() -> None:
     assert rule["expr"] == "time() - security:vault_snapshot_success:timestamp_seconds > (25200)"
     (rule,) = find(customize(overrides={"VaultSnapshotStale": {"for": "1m"}}), "VaultSnapshotStale")
     assert "vault_snapshot_rpo_seconds" in rule["expr"]
+
+
+@pytest.mark.parametrize(
+    ("default", "value", "result"), [("5 * 60", "1h", "3600"), ("90", 95, "95"), ("0.5", 0.7, "0.7")]
+)
+def test_an_operators_own_rule_has_a_threshold_also_under_one_of_our_names(default, value, result):
+    rule = {"alert": "FilesystemAlmostFull", "expr": f"x > ({default})", "labels": {"severity": "a"}, "annotations": {}}
+    source = {"groups": [{"name": "own", "rules": [rule]}]}
+    assert monitoring_rules(source, [], "a") == source
+    changed = monitoring_rules(source, [], "a", overrides={rule["alert"]: {"threshold": value}})
+    assert find(changed, rule["alert"]) == [{**rule, "expr": f"x > ({result})"}]
+
+
+def test_a_copy_of_our_rule_keeps_its_own_default():
+    (rule,) = find(SOURCE, "VaultSnapshotStale")
+    source = {"groups": [{"name": "own", "rules": [{**rule, "expr": rule["expr"].replace("26", "12"), "for": "1m"}]}]}
+    assert monitoring_rules(source, [], "a") == source
+
+
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [
+        ({"critical": "page"}, ["none", "warning", "warning", "page"]),
+        ({"critical": "page", "warning": "page"}, ["none", "page", "warning", "page"]),
+        ({"critical": "warning"}, ["none", "warning", "warning", "critical"]),
+    ],
+)
+def test_labels_by_severity_spare_the_heartbeat_and_keep_two_rules_apart(names, expected):
+    result = customize(labels={"severity": names, "team": {"critical": "x"}})
+    labels = [
+        one["labels"] for name in ("Watchdog", "HostClockSkew", "CertificateExpiring") for one in find(result, name)
+    ]
+    assert [one["severity"] for one in labels] == expected
+    assert [one.get("team") for one in labels] == [None, None, None, "x"]
 
 
 def test_a_server_accepts_the_override_of_an_alert_that_it_lacks() -> None:

@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.record import Record
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.workloads import Workload
 from lab.situations import read_rules
+from tools import declared_alerts
 
 RECORDED = json.loads(Path(__file__).with_name("rendered_rules.json").read_text())
 RULES = read_rules()
@@ -54,7 +55,7 @@ def iter_pod_sources(**hosts):
     for namespaces, job, has_state in (("vw", "j", True), ("v", "", True), ("v", "j", False), ("", "", False)):
         vaults = [Workload("vault", one, "s", ["s-0", "s-1"], job=job, has_state=has_state) for one in namespaces]
         backups = [Workload("vault_snapshot", one, "b", max_age=ord(one), has_state=has_state) for one in namespaces]
-        rules = PodRules(SOURCE, Record("a", vaults + backups, containers={"prometheus": ["p"]}, **hosts), "m")
+        rules = PodRules(Record("a", vaults + backups, containers={"prometheus": ["p"]}, **hosts), "m")
         rules.expect_pod("m", "prometheus-0", "prometheus")
         rules.expect_daemons("node", {"namespace": "m", "daemonset": "node"})
         yield rules.source
@@ -74,6 +75,20 @@ def digest_rules():
         for rule in (rule for file in files for group in file["groups"] for rule in group["rules"]):
             forms[rule.get("alert") or rule["record"]][number].append(rule)
     return {name: " ".join(map(digest, rules)) for name, rules in sorted(forms.items())}
+
+
+def test_the_generated_files_are_current():
+    outdated = [path.name for path, text in declared_alerts.generate().items() if path.read_text() != text]
+    assert not outdated, "run `make format`"
+
+
+def test_each_variable_and_each_threshold_is_declared():
+    for rule in declared_alerts.DECLARED:
+        assert ("$threshold" in rule["expr"]) == (
+            rule.get("threshold", {}).get("type") in ("number", "ratio", "duration")
+        )
+    rendered = monitoring_rules(next(iter_pod_sources()), components(SOURCE), "a")
+    assert not [rule for group in rendered["groups"] for rule in group["rules"] if re.search(r"\$[a-z]", rule["expr"])]
 
 
 def test_the_rules_are_as_recorded():

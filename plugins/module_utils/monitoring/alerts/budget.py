@@ -11,22 +11,12 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ..prometheus.api import parse_duration
+from .declarations import find_declaration
 
 OBJECTIVE = 120
 """Maximum seconds from a fault to the receiver."""
 SCRAPE_INTERVAL, SCRAPE_TIMEOUT, EVALUATION_INTERVAL, GROUP_WAIT = 10, 5, 10, 10
 """Seconds, as the roles monitoring_rules and alertmanager_routes configure them."""
-DETECTION_SECONDS = {
-    "AlertmanagerDeliveryFailing": 60,
-    "LokiStorageFailing": 20,
-    "MonitoringTargetVanished": 20,
-    "PrometheusNotificationsFailing": 60,
-    "PrometheusRemoteWriteFailing": 45,
-    "PrometheusRuleEvaluationFailing": 20,
-    "PrometheusRuleEvaluationsMissed": 60,
-    "PrometheusSamplesRejected": 20,
-}
-"""Seconds until the metrics show enough of the fault, such as the required number of failed retries."""
 
 
 def worst_case_seconds(rule: Mapping[str, Any]) -> int:
@@ -37,7 +27,7 @@ def worst_case_seconds(rule: Mapping[str, Any]) -> int:
     """
     window = max(map(parse_duration, re.findall(r"\brate\([^\[(]*\[(\w+)\]", rule["expr"])), default=0)
     pending = math.ceil(parse_duration(rule.get("for", "0s")) / EVALUATION_INTERVAL) * EVALUATION_INTERVAL
-    detection = math.ceil(window) + DETECTION_SECONDS.get(rule["alert"], 0)
+    detection = math.ceil(window) + find_declaration("alert", rule["alert"]).get("detection_seconds", 0)
     return SCRAPE_INTERVAL + SCRAPE_TIMEOUT + detection + EVALUATION_INTERVAL + pending + GROUP_WAIT
 
 

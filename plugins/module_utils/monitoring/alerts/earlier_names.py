@@ -15,6 +15,7 @@ from typing import Any
 
 from ...base.errors import AlertingError
 from ...base.renamed import ALERTS
+from .declarations import map_rules
 
 _MATCHER = re.compile(r"""(?<![^\s{,])("?alertname"?\s*)(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|[^\s,}]+)""")
 _BOTH_NAMES = {name: f"({earlier}|{today})" for earlier, today in ALERTS.items() for name in (earlier, today)}
@@ -43,7 +44,7 @@ def rename_alerts(rule_file: Mapping[str, Any], names: Mapping[str, str]) -> dic
     def rename(rule: Mapping[str, Any]) -> Mapping[str, Any]:
         return {**rule, "alert": names[rule["alert"]]} if rule.get("alert") in names else rule
 
-    return {"groups": [{**group, "rules": list(map(rename, group["rules"]))} for group in rule_file["groups"]]}
+    return map_rules(rule_file, rename)
 
 
 def match_both_names(section: Mapping[str, Any]) -> dict[str, Any]:

@@ -12,50 +12,76 @@ from typing import Any
 
 from ...base.errors import AlertingError
 from ..prometheus.api import parse_duration
+from .declarations import Rule, RuleFile, list_rules, map_rules
 from .rules import check_labels, reject_unknown
 
-THRESHOLD = re.compile(r"(?<=[ (])\(([0-9][0-9. *]*)\)")
-"""The adjustable number of an expression is in parentheses, such as (0.5) or (14 * 86400)."""
-_EXPORTED_THRESHOLD = re.compile(r"(?s)\s+unless on \([^)]*\) last_over_time\(\w+_rpo_seconds\[.*")
-"""The end of an expression that prefers a threshold from a metric. An operator's threshold replaces it too."""
 SEVERITIES = ("critical", "warning", "info")
 _KEYS = ("enabled", "threshold", "for", "keep_firing_for", "severity", "labels", "annotations")
 
-Rule = Mapping[str, Any]
 
+def check_overrides(overrides: Mapping[str, Any], source: RuleFile) -> None:
+    """Raise AlertingError for an unknown alert or key, or an invalid value.
 
-def apply_overrides(
-    rule_file: Mapping[str, Any], overrides: Mapping[str, Any], runbook_url: str, source: Mapping[str, Any]
-) -> dict[str, Any]:
-    """Return the content of a rule file with the overrides applied. The arguments are not modified.
-
-    Args:
-        rule_file: the rules of one Prometheus server.
-        overrides: the changes by alert name; see the documentation of the filter monitoring_rules.
-        runbook_url: the directory of the runbooks, a URL with the placeholder {name}, or "" to keep the links.
-        source: all rules. An override is valid for a server that lacks the alert, so that servers can share them.
-
-    Raises:
-        AlertingError: an unknown alert or key, or an invalid value. The message names the alert.
+    `source` has all declarations. An override is valid for a server that lacks the alert, so servers can share them.
     """
-    if runbook_url and not re.fullmatch(r"https?://[^\s{}]+(\{name\}[^\s{}]*)?", runbook_url):
-        raise AlertingError("The URL of the runbooks must start with http:// or https://, and contain no spaces.")
-    alerts = [rule for group in source["groups"] for rule in group["rules"] if "alert" in rule]
+    alerts = [rule for rule in list_rules(source) if "alert" in rule and not rule.get("separate_rule")]
     reject_unknown("alert", overrides, {rule["alert"] for rule in alerts})
     for name, override in overrides.items():
         try:
             _check_override(override, [rule for rule in alerts if rule["alert"] == name])
         except AlertingError as error:
             raise AlertingError(f"Cannot apply the override for {name}. {error} Nothing was changed.") from None
-    groups = []
-    for group in rule_file["groups"]:
-        rules = []
-        for rule in group["rules"]:
-            changes = _get_changes(overrides.get(rule.get("alert"), {}), rule)
-            if changes.get("enabled", True):
-                rules.append(_change(_link_runbook(rule, runbook_url), changes) if "alert" in rule else rule)
-        groups.append({**group, "rules": rules})
-    return {"groups": groups}
+
+
+def override_declaration(rule: Rule, overrides: Mapping[str, Any]) -> Rule:
+    """Return a declaration with the operator's threshold, and with ``is_demanded`` if an override enables it."""
+    changes = _get_changes(overrides.get(rule.get("alert", ""), {}), rule)
+    if changes.get("enabled"):
+        rule = {**rule, "is_demanded": True}
+    return _set_threshold(rule, changes)
+
+
+def apply_overrides(rule_file: RuleFile, overrides: Mapping[str, Any], runbook_url: str) -> dict[str, Any]:
+    """Return a rule file with the checked overrides, except the thresholds. Raises AlertingError.
+
+    `runbook_url` is the directory of the runbooks, a URL with the placeholder {name}, or "" to keep the links.
+    """
+    if runbook_url and not re.fullmatch(r"https?://[^\s{}]+(\{name\}[^\s{}]*)?", runbook_url):
+        raise AlertingError("The URL of the runbooks must start with http:// or https://, and contain no spaces.")
+
+    def apply(rule: Rule) -> Rule | None:
+        if "alert" not in rule:
+            return rule
+        changes = _get_changes(overrides.get(rule["alert"], {}), rule)
+        return _change(_link_runbook(rule, runbook_url), changes) if changes.get("enabled", True) else None
+
+    return map_rules(rule_file, apply)
+
+
+def label_by_severity(rule_file: RuleFile, labels: Mapping[str, Mapping[str, str]]) -> dict[str, Any]:
+    """Return a rule file with the labels that have one value for each severity. Raises AlertingError."""
+    for name, values in labels.items():
+        reject_unknown("severity", values, SEVERITIES)
+        for value in values.values():
+            check_labels({name: value}, allowed=("severity",))
+    renamed = labels.get("severity", {})
+    existing = {(rule.get("alert"), rule["labels"].get("severity")) for rule in list_rules(rule_file)}
+
+    def add_labels(rule: Rule) -> Rule:
+        severity = rule["labels"].get("severity")
+        if "alert" not in rule or severity not in SEVERITIES:
+            return rule
+        added = {name: values[severity] for name, values in labels.items() if severity in values}
+        kept = {name: value for name, value in rule["labels"].items() if name != "severity"}
+        # Two rules with the same labels would resolve each other. The more severe one gets a value that both want.
+        higher = SEVERITIES[: SEVERITIES.index(severity)]
+        others = [one for one in SEVERITIES if (rule["alert"], one) in existing]
+        taken = {renamed.get(one, one) for one in others if one in higher or one not in renamed}
+        if added.get("severity") in taken:
+            del added["severity"]
+        return {**rule, "labels": {**rule["labels"], **added, **kept}}
+
+    return map_rules(rule_file, add_labels)
 
 
 def _get_changes(override: Mapping[str, Any], rule: Rule) -> dict[str, Any]:
@@ -73,7 +99,7 @@ def _check_override(override: Any, rules: Sequence[Rule]) -> None:
     if severities and "threshold" in override:
         raise AlertingError(f"The alert has two rules. Put the threshold below the key {' or '.join(severities)}.")
     changes = [(rule, _get_changes(override, rule)) for rule in rules]
-    changed = [_change(rule, change) for rule, change in changes if change.get("enabled", True)]
+    changed = [_change(_set_threshold(rule, change), change) for rule, change in changes if change.get("enabled", True)]
     if len({rule["labels"]["severity"] for rule in changed}) < len(changed):
         # Alertmanager would treat the two rules as one alert, and each rule would resolve the other.
         raise AlertingError("Both rules of the alert would have the same severity. Disable one of them instead.")
@@ -98,7 +124,6 @@ def _change(rule: Rule, changes: Mapping[str, Any]) -> dict[str, Any]:
     severity = {"severity": changes["severity"]} if "severity" in changes else {}
     return {
         **rule,
-        **({"expr": _replace_threshold(rule["expr"], changes["threshold"])} if "threshold" in changes else {}),
         **{key: _format_duration(changes[key]) for key in ("for", "keep_firing_for") if key in changes},
         "labels": {**rule["labels"], **changes["labels"], **severity},
         "annotations": {**rule["annotations"], **changes["annotations"]},
@@ -109,25 +134,32 @@ def _format_duration(value: Any) -> str:
     return "0s" if str(value) == "0" else f"{math.ceil(parse_duration(str(value)))}s"
 
 
-def _replace_threshold(expression: str, value: Any) -> str:
-    match = THRESHOLD.search(expression)
-    if not match:
+def _set_threshold(rule: Rule, changes: Mapping[str, Any]) -> Rule:
+    if "threshold" not in changes or not changes.get("enabled", True):
+        return rule
+    if "threshold" not in rule:
         raise AlertingError("The alert has no threshold. Change `for` to make it less sensitive.")
-    # Only durations are written as a product, and only ratios as a fraction.
-    is_duration, is_ratio = "*" in match[1], "." in match[1]
+    number = _parse_threshold(changes["threshold"], rule["threshold"])
+    threshold = {**rule["threshold"], "promql": f"({number:.15g})"}
+    return {**rule, "expr": rule.get("expr_if_overridden", rule["expr"]), "threshold": threshold}
+
+
+def _parse_threshold(value: Any, threshold: Mapping[str, str]) -> float:
+    """The type is unknown in an operator's own rule, which therefore accepts both a number and a duration."""
+    kind, default = threshold["type"], threshold["promql"].strip("()")
     try:
         number = float(str(value))
     except ValueError:
-        if not is_duration:
-            raise AlertingError(f"The threshold {value!r} is not a number. The default is {match[1]}.") from None
-        number = parse_duration(str(value))
-    else:
-        if is_duration:
-            raise AlertingError(f"The threshold {value!r} needs a unit, such as {value}s, {value}h or {value}d.")
-    if not (0 < number < 1 if is_ratio else math.isfinite(number) and number >= 0):
-        limits = "a ratio between 0 and 1" if is_ratio else "0 or more"
-        raise AlertingError(f"The threshold {value!r} must be {limits}. The default is {match[1]}.")
-    return THRESHOLD.sub(f"({number:.15g})", _EXPORTED_THRESHOLD.sub("", expression))
+        if kind in ("number", "ratio"):
+            raise AlertingError(f"The threshold {value!r} is not a number. The default is {default}.") from None
+        return parse_duration(str(value))
+    if kind == "duration":
+        raise AlertingError(f"The threshold {value!r} needs a unit, such as {value}s, {value}h or {value}d.")
+    if kind == "ratio" and not 0 < number < 1:
+        raise AlertingError(f"The threshold {value!r} must be a ratio between 0 and 1. The default is {default}.")
+    if not 0 <= number < math.inf:
+        raise AlertingError(f"The threshold {value!r} must be 0 or more. The default is {default}.")
+    return number
 
 
 def _link_runbook(rule: Rule, url: str) -> Rule:

@@ -11,6 +11,8 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from ...base.errors import AlertingError
+from .declarations import find_declaration, list_rules
+from .names import LABELS
 
 DEFAULT_COMPONENT = "prometheus"
 """The component whose rules are installed on every Prometheus server."""
@@ -21,12 +23,7 @@ _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*\Z")
 JOB_NAME = re.compile(r"[a-zA-Z0-9 _.:/-]+\Z")
 _JOB_MATCHER = re.compile(r'\bjob(=~?) ?"([^"]*)"')
 # Labels that route alerts or distinguish them. A rule fails if two of its alerts get the same labels.
-_RESERVED = frozenset(
-    {"alertname", "severity", "component", "prometheus", "instance", "job", "namespace", "pod", "name", "route"}
-    | {"destination", "device", "integration", "mountpoint", "part", "reason", "rule", "status", "tenant", "vault"}
-    | {"backend", "mount", "issuer", "lease_path"}
-)
-_ABOUT_THIS_SERVER = ("Watchdog", "PrometheusNotIngesting")
+_RESERVED = {"alertname", "severity", "component", "instance", "job", "namespace", "pod", *LABELS.split("|")}
 
 
 def components(source: Mapping[str, Any]) -> set[str]:
@@ -42,8 +39,12 @@ def _get_component(rule: Mapping[str, Any]) -> str:
 
 def jobs(source: Mapping[str, Any]) -> set[str]:
     """Return the job names that the expressions in the rule file use."""
-    matchers_per_rule = [_JOB_MATCHER.findall(rule["expr"]) for group in source["groups"] for rule in group["rules"]]
-    return {name for matchers in matchers_per_rule for _operator, names in matchers for name in names.split("|")}
+    return {job for rule in list_rules(source) for job in find_jobs(rule["expr"])}
+
+
+def find_jobs(expression: str) -> set[str]:
+    """Return the job names that an expression uses."""
+    return {name for _operator, names in _JOB_MATCHER.findall(expression) for name in names.split("|")}
 
 
 def get_names(job: str, job_names: Mapping[str, Any]) -> list[Any]:
@@ -100,15 +101,20 @@ def check_job_names(job_names: Mapping[str, Any]) -> None:
             raise AlertingError(f"{value!r} is not a valid job name for rules: use letters, digits, spaces and _.:/-")
 
 
-def check_labels(labels: Mapping[str, Any]) -> None:
-    """Raise AlertingError unless these labels can be added to an alert."""
+def check_labels(labels: Mapping[str, Any], allowed: Collection[str] = ()) -> None:
+    """Raise AlertingError unless these labels can be added to an alert. `allowed` has reserved names to accept."""
     for name, value in labels.items():
         if name == "cluster":
             raise AlertingError(
                 "Cannot add the label cluster to alerts, because it would replace the cluster of each target. Add it "
                 "to the targets instead."
             )
-        if not _LABEL_NAME.match(str(name)) or name.startswith("__") or name in _RESERVED:
+        if name == "severity" and name not in allowed:
+            raise AlertingError(
+                "'severity' is not a valid label name here. To rename a severity, set monitoring_rules_labels: "
+                "{severity: {critical: page}}."
+            )
+        if not _LABEL_NAME.match(str(name)) or name.startswith("__") or name in _RESERVED.difference(allowed):
             raise AlertingError(
                 f"{name!r} is not a valid label name: use letters, digits and _, do not start with a digit or "
                 f"__, and do not use {', '.join(sorted(_RESERVED))}."
@@ -120,7 +126,8 @@ def check_labels(labels: Mapping[str, Any]) -> None:
 def _customize_rule(
     rule: Mapping[str, Any], job_names: Mapping[str, str], prometheus: str, labels: Mapping[str, str]
 ) -> dict[str, Any]:
-    server = {"prometheus": prometheus} if rule.get("alert") in _ABOUT_THIS_SERVER else {}
+    declaration = find_declaration("alert", rule.get("alert", ""))
+    server = {"prometheus": prometheus} if "prometheus" in declaration.get("per", ()) else {}
     extra_labels = {**labels, **server} if "alert" in rule else {}
     return {**rule, "expr": rename_jobs(rule["expr"], job_names), "labels": {**rule["labels"], **extra_labels}}
 

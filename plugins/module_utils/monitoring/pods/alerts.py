@@ -1,16 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Extend the rules for the ways in which pods and CronJobs fail. They still have the default job names."""
+"""Give each alert the form for pods that its declaration has. The rules still have the default job names."""
 
 from __future__ import annotations
 
-import copy
-import re
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Iterator
 
-from ...net.kubernetes_objects import Object
+from ..alerts.declarations import Rule, fill, load_declarations
 from ..alerts.rules import restrict_instances
 from ..alerts.targets import EXPECTED
 from ..prometheus.matchers import Labels, format_selector, require
@@ -19,11 +16,8 @@ from .workloads import BACKUP, VAULT, Workload
 
 _POD = "security:expected_pod:info"
 """A pod that should exist. A deleted pod leaves the targets, so ``up == 0`` never sees it."""
-_IS_INGESTING = "and on () time() - max(timestamp(up)) < 70"
-_HAS_STARTED = f"{_IS_INGESTING} and on () group(up offset 1m)"
+_HAS_SCRAPED = "$is_ingesting and on () group(up offset 1m)"
 """A new pod of Prometheus evaluates its rules before it has scraped every target."""
-_DOWN = {"prometheus": "PrometheusDown", "alertmanager": "AlertmanagerDown", VAULT: "VaultDown"}
-_STATE_JOB = "kube-state-metrics"
 
 
 def select_state(workload: Workload) -> str:
@@ -37,27 +31,48 @@ def _select_cronjob(backup: Workload) -> str:
     return format_selector(require({"namespace": backup.namespace, "cronjob": backup.name}))
 
 
-class PodRules:
-    """A copy of the rule file `source` for the systems of a record, and for a Prometheus in `namespace`."""
+def _list_cases(record: Record) -> dict[str, list[Labels]]:
+    """Return the cases of a declaration's `pods`, with one set of variables for each time that the case applies."""
+    workloads = [one for one in reversed(record.workloads) if one.has_state]
+    vaults = [
+        {"pods": f'{{namespace="{one.namespace}", pod=~"{one.name}-[0-9]+"}}', "ready": select_state(one)}
+        for one in workloads
+        if one.kind == VAULT
+    ]
+    cronjobs = [
+        {"cronjob": _select_cronjob(one), "threshold": f"({one.max_age} * 1)"}
+        for one in workloads
+        if one.kind == BACKUP
+    ]
+    conditions = {
+        "always": True,
+        "with_state": workloads,
+        "with_vaults": record.select(VAULT),
+        "without_vault_job": record.select(VAULT) and not record.list_jobs(VAULT),
+        "with_cronjobs": cronjobs,
+        "only_cronjobs": cronjobs and BACKUP not in record.components,
+        "cronjobs_and_hosts": cronjobs and BACKUP in record.components,
+    }
+    once: dict[str, list[Labels]] = {name: [{}] if applies else [] for name, applies in conditions.items()}
+    return {**once, "each_vault": vaults, "each_cronjob": cronjobs}
 
-    def __init__(self, source: Mapping[str, Any], record: Record, namespace: str) -> None:
-        self.source = copy.deepcopy(source)
-        self._record = record
-        self._rules = [rule for group in self.source["groups"] for rule in group["rules"]]
+
+class PodRules:
+    """The declarations, as `source`, for the systems of a record, and for a Prometheus in `namespace`."""
+
+    def __init__(self, record: Record, namespace: str) -> None:
+        self._containers = record.containers
+        self._cases = _list_cases(record)
         # This series exists as long as kube-state-metrics works, even if Vault's namespace is deleted.
         self._state = f'kube_pod_status_ready{{namespace="{namespace}", pod=~"prometheus-.*", condition="true"}}'
-        for rule in self._rules:
-            if rule.get("alert") != "Watchdog":
-                rule["expr"] = rule["expr"].replace(_IS_INGESTING, _HAS_STARTED)
-            rule["expr"] = restrict_instances(rule["expr"], record.containers, "container")
-        self._watch_vaults()
-        self._watch_backups()
-        for kind, alert in _DOWN.items():
-            missing = f'{_POD}{{job="{kind}"}} unless on (namespace, pod) up{{job="{kind}"}}'
-            self._add_term(alert, f"{missing} {_HAS_STARTED}")
-        if any(one.has_state for one in record.workloads):
-            silence = _label(_label(f"0 * absent(group({self._state}))", "job", _STATE_JOB), "instance", "Kubernetes")
-            self._add_term("MonitoringTargetDown", f"{silence} {_HAS_STARTED}")
+        groups = []
+        for group in load_declarations()["groups"]:
+            rules = [rule for declared in group["rules"] for rule in self._iter_rules(declared)]
+            groups.append({**group, "rules": rules})
+        self.source = {"groups": groups}
+        for vault in record.select(VAULT):
+            for pod in vault.pods:
+                self.expect_pod(vault.namespace, pod, vault.job)
 
     def expect_pod(self, namespace: str, pod: str, job: str) -> None:
         """Alert if a pod is missing. The labels are those of its target, so that its alert stays the same."""
@@ -69,88 +84,39 @@ class PodRules:
         selector = format_selector(require(daemonset))
         self._add_record(EXPECTED, f"max(kube_daemonset_status_desired_number_scheduled{selector})", {"job": job})
 
-    def _watch_vaults(self) -> None:
-        vaults = self._record.select(VAULT)
-        if vaults and not self._record.list_jobs(VAULT):
-            rule = self._get_alert("VaultDown")
-            rule["expr"] = re.sub(r"\s+or absent\(.*", "", rule["expr"])
-        for vault in vaults:
-            for pod in vault.pods:
-                self.expect_pod(vault.namespace, pod, vault.job)
-            if vault.has_state:
-                # The readiness also shows a pod that has lost its data, or that has no telemetry.
-                self._add_term(
-                    "VaultDown",
-                    f'{_POD}{{namespace="{vault.namespace}", pod=~"{vault.name}-[0-9]+"}} '
-                    f"unless on (namespace, pod) {select_state(vault)} == 1 "
-                    # A single scrape of kube-state-metrics would last for longer than the alert's `for`.
-                    f"unless on (namespace, pod) {select_state(vault)} offset 15s == 1 "
-                    f"unless on (namespace, pod) min_over_time(security:vault_unsealed:bool[1m]) == 0 "
-                    f"and on () {self._state}",
-                )
-        if vaults:
-            self._add_term(
-                "VaultDown", f'{_POD}{{job=""}} and on (namespace, pod) ({self._select_unseen("VaultDown")})'
-            )
-            description = "The pod is missing, is not ready, or does not answer scrapes. It may be sealed."
-            self._describe("VaultDown", "pod", description=description)
-
-    def _watch_backups(self) -> None:
-        backups = [one for one in self._record.select(BACKUP) if one.has_state]
-        if not backups:
-            return
-        for backup in backups:
-            for reason, term in self._list_backup_terms(backup):
-                self._add_term("VaultSnapshotStale", _label(f"max by (namespace, cronjob) ({term})", "reason", reason))
-        unseen = self._select_unseen("VaultSnapshotStale")
-        self._add_term("VaultSnapshotStale", f"group by (namespace, cronjob, reason) ({unseen})")
-        self._describe(
-            "VaultSnapshotStale",
-            "cronjob",
-            summary="The backup CronJob {{ $labels.namespace }}/{{ $labels.cronjob }} is {{ $labels.reason }}.",
-            description="If Vault is lost, all changes since the last successful Job are lost.",
-        )
-        missing = self._get_alert("VaultSnapshotMetricsMissing")
-        if BACKUP not in self._record.components:
-            # No agent on a host reports.
-            missing["expr"] = missing["expr"].rpartition(" or ")[2]
-            self._get_alert("VaultSnapshotStale")["for"] = "30s"
-        silence = _label(f"absent(group({self._state}))", "exporter", _STATE_JOB)
-        self._add_term(missing["alert"], f"{silence} {_HAS_STARTED}")
-        self._describe(missing["alert"], "exporter", description=f"{_STATE_JOB} does not report the backup CronJob.")
-
-    def _list_backup_terms(self, backup: Workload) -> Sequence[tuple[str, str]]:
-        """A stuck Job blocks the next ones, so its CronJob becomes overdue."""
-        selector, created = _select_cronjob(backup), select_state(backup)
-        success = f"(kube_cronjob_status_last_successful_time{selector} or {created})"
-        return (
-            # An override replaces a product in parentheses.
-            ("overdue", f"time() - {success} > ({backup.max_age} * 1)"),
-            ("suspended", f"kube_cronjob_spec_suspend{selector} == 1"),
-            ("deleted", f"absent({created}) and on () {self._state}"),
-        )
-
-    def _select_unseen(self, alert: str) -> str:
-        """Select the firing alerts while kube-state-metrics is down, because that must not resolve them."""
-        return f'ALERTS{{alertname="{alert}", alertstate="firing", namespace!=""}} unless on () {self._state}'
-
-    def _get_alert(self, name: str) -> Object:
-        return next(rule for rule in self._rules if rule.get("alert") == name)
-
-    def _add_term(self, alert: str, term: str) -> None:
-        """Put the term first, because an override can remove the end of an expression."""
-        rule = self._get_alert(alert)
-        rule["expr"] = f"{term} or {rule['expr']}"
-
     def _add_record(self, name: str, expression: str, labels: Labels) -> None:
         self.source["groups"][0]["rules"].insert(0, {"record": name, "expr": expression, "labels": labels})
 
-    def _describe(self, alert: str, label: str, **texts: str) -> None:
-        """Replace annotations for the alerts that have a label."""
-        annotations = self._get_alert(alert)["annotations"]
-        for key, text in texts.items():
-            annotations[key] = f"{{{{ if $labels.{label} }}}}{text}{{{{ else }}}}{annotations[key]}{{{{ end }}}}"
+    def _iter_rules(self, declared: Rule) -> Iterator[Rule]:
+        rule = dict(declared)
+        terms: list[tuple[str, Labels]] = []
+        for case, changes in declared.get("pods", {}).items():
+            for variables in self._cases[case]:
+                rule.update(changes)
+                terms += [(term, variables) for term in rule.pop("terms", ())]
+        for label, texts in rule.pop("annotations_by_label", {}).items():
+            annotations = dict(rule["annotations"])
+            for key, text in texts.items():
+                annotations[key] = f"{{{{ if $labels.{label} }}}}{text}{{{{ else }}}}{annotations[key]}{{{{ end }}}}"
+            rule["annotations"] = annotations
+        if rule.get("separate_rule"):
+            yield self._add_terms(declared, [])
+        yield self._add_terms(rule, terms)
 
-
-def _label(expression: str, name: str, value: str) -> str:
-    return f'label_replace({expression}, "{name}", "{value}", "", "")'
+    def _add_terms(self, rule: Rule, terms: list[tuple[str, Labels]]) -> Rule:
+        firing = f'ALERTS{{alertname="{rule.get("alert")}", alertstate="firing", namespace!=""}}'
+        common = {
+            "expected_pod": _POD,
+            "has_scraped": _HAS_SCRAPED,
+            "state": self._state,
+            # The loss of kube-state-metrics must not resolve an alert.
+            "firing_without_state": f"{firing} unless on () {self._state}",
+        }
+        extended = dict(rule)
+        # The operator's threshold replaces that of each workload.
+        for key, kept in (("expr", {}), ("expr_if_overridden", {"threshold": "$threshold"})):
+            parts = [fill(term, {**variables, **kept}) for term, variables in terms]
+            if not rule.get("separate_rule"):
+                parts.append(restrict_instances(rule.get(key, rule["expr"]), self._containers, "container"))
+            extended[key] = fill(" or ".join(parts), common)
+        return extended

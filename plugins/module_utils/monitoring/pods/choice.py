@@ -5,19 +5,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from ...net.kubernetes_objects import Object, get_field
 from ..alertmanager.own import HEARTBEAT_ALERTS
+from ..alerts.declarations import RuleFile, load_declarations
 from ..alerts.rules import check_job_names, get_names
+from ..alerts.trial import Trial, list_untried_alerts
 from ..assessment.relabeling import get_external_labels
 from ..assessment.stack import Monitor
 from ..prometheus.coverage import JOBS
 from ..prometheus.matchers import Labels
 from ..prometheus.plan import describe_selection
-from ..prometheus.selection import PREMISES, Installed, Selection
+from ..prometheus.selection import Installed, Selection
 from .alerts import PodRules
 from .record import Record
 from .servers import Servers
@@ -29,12 +31,12 @@ OWN_LABEL = {"collection": "custodes"}
 
 @dataclass(frozen=True)
 class Wishes:
-    """The variables of the role that choose rules. `source` has all rules, and `components` may be ``[auto]``."""
+    """The variables of the role that choose rules. `components` may be ``[auto]``. `for_trial` applies overrides."""
 
-    source: Mapping[str, Any]
     components: Sequence[str]
     jobs: Mapping[str, Any]
-    expected_targets: Collection[str]
+    expected_targets: Mapping[str, Any]
+    for_trial: Callable[[RuleFile], RuleFile]
 
 
 class Choice:
@@ -61,7 +63,7 @@ class Choice:
         installed = Installed(
             _list_proven_alerts(earlier, rules), set(earlier.components), earlier.jobs, earlier.instances
         )
-        selection = Selection(monitor.api, installed, warn)
+        selection = Selection(monitor.api, installed, self._make_trial(load_declarations(), installed), warn)
         selection.choose_jobs(given, (), wishes.expected_targets)
         record.jobs.update({kind: jobs for kind, jobs in selection.jobs.items() if kind not in (VAULT, SHIPPER)})
         record.instances = selection.instances
@@ -74,11 +76,17 @@ class Choice:
         plan = describe_selection(selection, list(monitor.targets.values()), options, warn)
         for kind in (VAULT, SHIPPER):
             plan["jobs"].setdefault(kind, [f"no-{kind}"])
+        trial = self._make_trial(self.extend_rules(), installed)
+        plan["unfit"] = trial.find_unfit_alerts(plan, plan["components"], warn)
         if monitor.unread_notifiers:
             plan["unfit"]["Watchdog"] = f"it always fires, and its routes are unknown ({monitor.unread_notifiers[0]})"
-        plan["routes"] = [] if "Watchdog" in installed.alerts else [one.config_text for one in monitor.notifiers]
+        plan["routes"] = [] if "Watchdog" in dict(installed.alerts) else [one.config_text for one in monitor.notifiers]
         plan["external_labels"] = get_external_labels(monitor.config)
         return plan
+
+    def _make_trial(self, source: RuleFile, installed: Installed) -> Trial:
+        wishes = self._wishes
+        return Trial(self._monitor.api, wishes.for_trial(source), installed.alerts, wishes.expected_targets)
 
     def _note_jobs_of_pods(self, earlier: Record, ignored: Sequence[Workload]) -> None:
         """Choose the jobs that `Selection` would get wrong."""
@@ -102,7 +110,7 @@ class Choice:
     def extend_rules(self) -> Mapping[str, Any]:
         """Return the source of the rules. Call `make_plan` first."""
         servers, record = self._servers, self._record
-        rules = PodRules(self._wishes.source, record, servers.kubectl.namespace)
+        rules = PodRules(record, servers.kubectl.namespace)
         for pod in servers.prometheus + servers.alertmanagers:
             owner = pod.namespace, pod.name.rpartition("-")[0]
             jobs = {one.job for one in self._monitor.list_targets(pod.kind) if get_owner(one) == owner}
@@ -127,7 +135,7 @@ def list_alerts(rules: Object | None) -> list[Object]:
     return [rule for group in groups for rule in group.get("rules", ()) if "alert" in rule]
 
 
-def _list_proven_alerts(earlier: Record, rules: Object | None) -> set[str]:
-    """Return the installed alerts, except those whose premise no run could check, because there was no job."""
-    unchecked = {premise.alert for premise in PREMISES if not earlier.list_jobs(premise.kind)}
-    return {rule["alert"] for rule in list_alerts(rules)} - unchecked
+def _list_proven_alerts(earlier: Record, rules: Object | None) -> set[tuple[str, str]]:
+    """Return the installed alerts, except those whose needs no run could check, because there was no job."""
+    untried = list_untried_alerts(load_declarations(), [kind for kind in JOBS if earlier.list_jobs(kind)])
+    return {(one["alert"], one["labels"]["severity"]) for one in list_alerts(rules) if one["alert"] not in untried}

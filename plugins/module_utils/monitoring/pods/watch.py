@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from ...base.untrusted import DataError
+from ..alerts.declarations import find_declaration
 from ..assessment.stack import Monitor
 from . import scraping
 from .alerts import select_state
@@ -19,7 +20,6 @@ from .telemetry import enable_telemetry
 from .workloads import BACKUP, SHIPPER, VAULT, Found, Workload
 
 _TITLES = {VAULT: "Vault", SHIPPER: "Fluent Bit", BACKUP: "the backup CronJob"}
-_MAIN_ALERTS = {VAULT: "VaultDown", SHIPPER: "LogPipelineDown", BACKUP: "VaultSnapshotStale"}
 
 
 class Watch:
@@ -74,6 +74,7 @@ class Watch:
     def iter_lines(self, plan: Mapping[str, Any], alerts: Collection[str]) -> Iterator[str]:
         """Yield the sources of each workload that the rules of a plan use. `alerts` has their names."""
         for one in self.workloads:
+            alert = find_declaration("watches", one.kind)["alert"]
             job = f"the job {one.job}" if one in self._scraped else f"the job {one.job} (FAILING)"
             sources = [job] if one.job in plan["jobs"].get(one.kind, ()) else []
             if one.has_state and one not in self._unseen:
@@ -81,8 +82,8 @@ class Watch:
             state = f"watched through {' and '.join(sources)}" if sources else "NOT WATCHED"
             if sources and one.kind.replace("-", "_") not in plan["components"]:
                 state = "NOT WATCHED, because monitoring_rules_components omits it"
-            elif sources and _MAIN_ALERTS[one.kind] not in alerts:
-                state = f"NOT WATCHED by {_MAIN_ALERTS[one.kind]}, which is disabled or omitted"
+            elif sources and alert not in alerts:
+                state = f"NOT WATCHED by {alert}, which is disabled or omitted"
             pods = f" with {len(one.pods)} pods" if len(one.pods) > 1 else ""
             yield f"{_TITLES[one.kind]} {one}{pods}: {state}"
 

@@ -81,7 +81,7 @@ def describe_missing(components: Collection[str], systems: Systems) -> Iterator[
 
 def describe_pending(pending: Collection[Target]) -> str:
     """Return the warning for targets without a first scrape."""
-    jobs = _join({target.job for target in pending})
+    jobs = join_names({target.job for target in pending})
     return f"Prometheus has not scraped all targets of these jobs yet: {jobs}. Run the role again to include them."
 
 
@@ -113,15 +113,15 @@ def _describe_job(kind: str, names: Collection[str], systems: Systems, targets: 
     failed = [target for target in targets if target.job in names and target.error]
     if failed:
         yield (
-            f"Prometheus cannot scrape {_join({target.instance for target in failed})} ({kind}), so the alerts "
+            f"Prometheus cannot scrape {join_names({target.instance for target in failed})} ({kind}), so the alerts "
             f"report an outage. The error of {failed[0].instance:.200}: {failed[0].error:.300}."
         )
     found = systems.list_jobs(kind)
     unknown = set(names) - set(found) - {target.job for target in failed}
     if found and unknown:
         yield (
-            f"The job {_join(unknown)} has no metrics of {kind}. To use the jobs that have them, set "
-            f"monitoring_rules_jobs: {{{kind}: [{_join(found)}]}}."
+            f"The job {join_names(unknown)} has no metrics of {kind}. To use the jobs that have them, set "
+            f"monitoring_rules_jobs: {{{kind}: [{join_names(found)}]}}."
         )
 
 
@@ -143,6 +143,7 @@ def _describe_replica_labels(config: str) -> Iterator[str]:
             )
 
 
-def _join(names: Collection[str]) -> str:
+def join_names(names: Collection[str]) -> str:
+    """Return the first few of some names from a server."""
     more = f" and {len(names) - _MAX_NAMES} more" if len(names) > _MAX_NAMES else ""
     return ", ".join(name[:200] for name in sorted(names)[:_MAX_NAMES]) + more

@@ -17,6 +17,7 @@ from ...base.service_paths import resolve
 from ...base.untrusted import load_json
 from ..alertmanager.routing import select_routing
 from ..alerts.rules import DEFAULT_COMPONENT, check_job_names, get_names
+from ..alerts.trial import Trial
 from . import coverage, rule_paths
 from .api import Http, Prometheus, Target
 from .process import find_process, find_promtool
@@ -111,9 +112,15 @@ def _plan_rules(server: Prometheus, config: str, installed: Installed, options: 
     if pending:
         warn(coverage.describe_pending(pending))
     given = {kind: get_names(kind, options["job_names"]) for kind in options["job_names"]}
-    selection = Selection(server, installed, warn)
-    selection.choose_jobs(given, options["written_jobs"], options["counted_jobs"])
+    trial = Trial(server, options["rules"], installed.alerts, options["expected_targets"])
+    selection = Selection(server, installed, trial, warn)
+    selection.choose_jobs(given, options["written_jobs"], options["expected_targets"])
     plan = describe_selection(selection, targets, options, warn)
+    # The variables announce these jobs and components, so their absence is no finding.
+    named_jobs = set(options["written_jobs"]).union(*given.values())
+    plan["awaited_jobs"] = sorted(named_jobs - {target.job for target in targets})
+    awaited = set(options["planned_components"]) - selection.list_components()
+    plan["unfit"] = trial.find_unfit_alerts(plan, set(plan["components"]) - awaited, warn)
     routes, errors = _read_routes(_list_alertmanagers(server), installed, options)
     if errors and not options["own_routes"]:
         plan["unfit"]["Watchdog"] = f"it always fires, and its routes are unknown ({errors[0]})"
@@ -121,7 +128,7 @@ def _plan_rules(server: Prometheus, config: str, installed: Installed, options: 
 
 
 def describe_selection(selection: Selection, targets: Sequence[Target], options: Options, warn: Warn) -> dict[str, Any]:
-    """Return the plan without the routes. `options` has ``components`` and ``planned_components``."""
+    """Return the plan without routes and trial. `options` has ``components`` and ``planned_components``."""
 
     if AUTO in options["components"]:
         demanded = {*options["components"], *options["planned_components"]} - {AUTO}
@@ -131,12 +138,6 @@ def describe_selection(selection: Selection, targets: Sequence[Target], options:
         components = demanded
     for warning in coverage.describe_missing(components - set(options["planned_components"]), selection.systems):
         warn(warning)
-    discovered = components - demanded
-    if DEFAULT_COMPONENT in selection.jobs:
-        discovered.discard(DEFAULT_COMPONENT)
-    else:
-        discovered.add(DEFAULT_COMPONENT)
-    unfit = selection.find_unfit_alerts(discovered)
 
     intervals = {
         kind: max((target.interval for target in targets if target.job in names), default=0)
@@ -149,7 +150,7 @@ def describe_selection(selection: Selection, targets: Sequence[Target], options:
         "record": selection.format_record(),
         "intervals": intervals,
         "shortest_interval": min((target.interval for target in targets), default=0),
-        "unfit": unfit,
+        "demanded": sorted(demanded),
     }
 
 
@@ -166,7 +167,7 @@ def _read_routes(addresses: Sequence[str], installed: Installed, options: Option
     routes: list[str] = []
     errors: list[str] = []
     will_change = options["own_routes"] and options["check_mode"]
-    if "Watchdog" in installed.alerts or will_change:
+    if "Watchdog" in dict(installed.alerts) or will_change:
         return routes, errors
     for address in addresses:
         try:

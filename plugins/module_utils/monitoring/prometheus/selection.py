@@ -13,11 +13,11 @@ import json
 import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from typing import NamedTuple
 
 from ...base.errors import AlertingError
 from ...base.untrusted import load_json
-from ..alerts.rules import JOB_NAME, rename_jobs, restrict_instances
+from ..alerts.rules import JOB_NAME
+from ..alerts.trial import Trial
 from ..assessment.discovery import discover
 from .api import Prometheus
 from .coverage import JOBS, KINDS, TEXT_FILES
@@ -37,90 +37,14 @@ _SELECTORS = {
 """A metric whose job matcher shows the names of each kind, in a rule file without the record."""
 
 
-class Premise(NamedTuple):
-    """What an alert assumes, and a healthy estate may lack. `violation` has a result if the alert would fire."""
-
-    alert: str
-    component: str
-    kind: str
-    violation: str
-    reason: str
-
-
-PREMISES = (
-    Premise(
-        "PrometheusDown", "prometheus", "prometheus", 'absent(up{job="prometheus"})', "no job scrapes a Prometheus"
-    ),
-    Premise(
-        "AlertmanagerClusterOutOfSync",
-        "alertmanager",
-        "alertmanager",
-        'count by (cluster, namespace, job) (alertmanager_cluster_enabled{job="alertmanager"} == 0) > 1',
-        "several Alertmanagers run without a cluster",
-    ),
-    Premise(
-        "VaultNoLeader",
-        "vault",
-        "vault",
-        'up{job="vault"} and on (job, instance) {__name__=~"vault_.+_core_unsealed"} '
-        "unless on (job, instance) vault_core_active",
-        "the metrics of Vault contain its host name (set disable_hostname in its telemetry block)",
-    ),
-    Premise(
-        "VaultMultipleLeaders",
-        "vault",
-        "vault",
-        'count(up{job="vault", cluster="", namespace=""} and on (job, instance) vault_core_active == 1) > 1 '
-        'or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200) > 1',
-        "several Vault targets report as active (clusters need a cluster label, and a standby forwards a scrape with "
-        "a token to its leader)",
-    ),
-    Premise(
-        "VaultNoFailureTolerance",
-        "vault",
-        "vault",
-        'vault_autopilot_failure_tolerance{job="vault"} < 1 and on (job, instance) vault_autopilot_healthy == 1 '
-        "and on (job, instance) vault_core_active == 1",
-        "a Vault cluster has fewer than three voters",
-    ),
-    Premise(
-        "LogPipelineOutputMissing",
-        "fluent_bit",
-        "fluent-bit",
-        "count by (job, instance) "
-        '(fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary"}) == 1',
-        "a Fluent Bit has only one of the outputs primary and secondary",
-    ),
-    Premise(
-        "HostDetectionMissing",
-        "host_detection",
-        "node",
-        'up{job="node"} == 1 unless on (cluster, instance) host_detection_last_run_timestamp_seconds',
-        "some hosts with node_exporter have no host detection",
-    ),
-    Premise(
-        "VaultSnapshotMetricsMissing",
-        "vault_snapshot",
-        "vault",
-        'up{job=~"vault|vault-health"} and on () count(count by (cluster) (up{job=~"vault|vault-health"})) > 1 '
-        "unless on (cluster) vault_snapshot_last_success_timestamp_seconds",
-        "a Vault cluster has no backups with its cluster label",
-    ),
-    Premise(
-        "VaultCanarySilent",
-        "vault_canary",
-        "vault",
-        'up{job="vault"} unless on (cluster) vault_canary_last_run_timestamp_seconds',
-        "a Vault cluster has no canary with its cluster label",
-    ),
-)
-
-
 @dataclass
 class Installed:
-    """The content of the existing rule files. `instances` has the targets of each kind that shares a job."""
+    """The content of the existing rule files.
 
-    alerts: set[str]
+    `alerts` has the name and the severity of each rule, and `instances` the targets of each kind that shares a job.
+    """
+
+    alerts: set[tuple[str, str]]
     components: set[str]
     jobs: dict[str, list[str]] = field(default_factory=dict)
     instances: dict[str, list[str]] = field(default_factory=dict)
@@ -129,7 +53,7 @@ class Installed:
 def parse_installed(files: Mapping[str, str]) -> Installed:
     """Parse the texts of the rule files, by file name. The host may have no PyYAML. Raises AlertingError."""
     main = files.get(MAIN_FILE, "")
-    alerts = re.findall(r"\balert: (\w+)", "\n".join(files.values()))
+    alerts = re.findall(r"(?s)\balert: (\w+)(?:.*?\bseverity: '?([^\n,'}]*))?", "\n".join(files.values()))
     components = re.findall(r"\bcomponent: (\w+)", main) + [name for name in TEXT_FILES if FILES[name] in files]
     installed = Installed(set(alerts), set(components))
     if record := re.search(rf"(?m)^{_RECORD}(.*)", main):
@@ -155,9 +79,10 @@ class Selection:
         instances: the targets of each kind that shares a job with other systems.
     """
 
-    def __init__(self, server: Prometheus, installed: Installed, warn: Callable[[str], None]) -> None:
+    def __init__(self, server: Prometheus, installed: Installed, trial: Trial, warn: Callable[[str], None]) -> None:
         self._server = server
         self._installed = installed
+        self._trial = trial
         self._warn = warn
         self._up = server.find_instances("up == 1")
         # The recorded series remembers a job that has lost all targets.
@@ -219,15 +144,10 @@ class Selection:
             return ""
         if is_shared and kind not in self.instances:
             return "it has other targets too"
-        for premise in PREMISES:
-            is_installed = premise.kind == kind and premise.alert in self._installed.alerts
-            if is_installed and self._is_violated(premise, {**self.jobs, kind: [*self.jobs[kind], job]}):
-                return f"{premise.alert} would fire: {premise.reason}"
-        return ""
-
-    def _is_violated(self, premise: Premise, jobs: Mapping[str, list[str]]) -> bool:
-        query = restrict_instances(premise.violation, self.instances)
-        return bool(self._server.find_instances(rename_jobs(query, jobs)))
+        jobs = {other: names for other, names in self.jobs.items() if names}
+        before = {"jobs": jobs, "instances": self.instances}
+        after = {**before, "jobs": {**jobs, kind: [*jobs[kind], job]}}
+        return self._trial.find_obstacle(before, after)
 
     def list_components(self) -> set[str]:
         """Return the installed and the discovered components."""
@@ -240,11 +160,6 @@ class Selection:
         """Return `jobs`, and an unused name for each absent kind whose default name is a job of another kind."""
         taken = {name for names in self.jobs.values() for name in names}
         return {**{kind: [f"no-{kind}"] for kind in JOBS if kind in taken}, **self.jobs}
-
-    def find_unfit_alerts(self, components: Collection[str]) -> dict[str, str]:
-        """Return the reason for each new alert of these components that would fire without a failure."""
-        new = [one for one in PREMISES if one.component in components and one.alert not in self._installed.alerts]
-        return {one.alert: one.reason for one in new if self._is_violated(one, self.get_job_names())}
 
     def format_record(self) -> str:
         """Return the comment for `parse_installed`."""

@@ -1,0 +1,141 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What deploy_monitoring observes on real servers. The targets and the objects of Kubernetes are simulated."""
+
+from __future__ import annotations
+
+import time
+from contextlib import ExitStack
+from functools import partial
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+import yaml
+from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import monitoring_rules
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import parse_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import (
+    load_declarations,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import Access, Stack
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.choice import Choice, Wishes
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.record import Record
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.workloads import Workload
+from lab.exporter import Exporter
+from lab.processes import wait_for
+from lab.prometheus import Prometheus
+
+from .test_monitoring_existing import SOURCE, STANDARD, plan
+
+WARNING, CRITICAL = "CertificateExpiring (warning)", "CertificateExpiring (critical)"
+
+
+@pytest.fixture(scope="module")
+def estate(tmp_path_factory):
+    prometheus = Prometheus(tmp_path_factory.mktemp("new-alerts"))
+    texts = [""]
+
+    def export(text):
+        texts.append(f"{text}\ngeneration {len(texts)}\n")
+        wait_for("the scrape", lambda: prometheus.query(f"generation == {len(texts) - 1}"), 60)
+
+    with ExitStack() as servers:
+        exporter = servers.enter_context(Exporter(lambda _path: texts[-1]))
+        jobs = {"own": [f"127.0.0.1:{prometheus.port}"], "their.job": [exporter.address]}
+        prometheus.configure(jobs, [], [], scrape_interval="1s")
+        servers.callback(prometheus.kill)
+        prometheus.start()
+        yield SimpleNamespace(prometheus=prometheus, export=export)
+
+
+def certificate(days, labels=""):
+    return f"probe_ssl_earliest_cert_expiry{labels} {time.time() + days * 86400}"
+
+
+def list_announced(warnings):
+    assert not [text for text in warnings if "Cannot evaluate" in text]
+    # The server has no Alertmanager.
+    return {text.split()[3] for text in warnings if text.startswith("The new alert")} - {
+        "PrometheusNotificationsFailing"
+    }
+
+
+def read_stack(prometheus):
+    stack = Stack(Access([prometheus.url]))
+    for server in stack.monitors + stack.notifiers:
+        server.config = parse_config(server.config_text)
+    return stack
+
+
+@pytest.mark.parametrize(
+    ("metrics", "omitted", "announced"),
+    [
+        pytest.param(certificate(1), {WARNING, CRITICAL}, set(), id="one day"),
+        pytest.param(certificate(1, '{short_lived="true"}'), set(), set(), id="marked as short-lived"),
+        pytest.param(certificate(-1), set(), {"CertificateExpiring"}, id="expired"),
+        pytest.param(
+            f'x509_cert_not_before{{is_ca="true"}} {time.time()}\n'
+            f'x509_cert_not_after{{is_ca="true"}} {time.time() + 3e6}',
+            {"CertificateAuthorityExpiring (warning)"},
+            set(),
+            id="fresh CA for a month",
+        ),
+        pytest.param(
+            "vault_core_unsealed 0\nvault_core_active 0", set(), {"VaultSealed", "VaultNoLeader"}, id="sealed"
+        ),
+        pytest.param("vault_host1_core_unsealed 1", {"VaultNoLeader (critical)"}, set(), id="host in the name"),
+    ],
+)
+def test_an_unfit_alert_is_omitted_and_a_real_failure_is_announced(estate, metrics, omitted, announced):
+    estate.export(metrics)
+    warnings = []
+    assert plan(estate, warnings.append)["unfit"].keys() == omitted
+    assert list_announced(warnings) == announced
+
+
+@pytest.mark.parametrize("change", [{"threshold": "1h"}, {"enabled": True}, {"enabled": False}])
+def test_the_overrides_count(estate, change):
+    estate.export(certificate(1))
+    overrides = {"CertificateExpiring": {"critical": change}}
+    assert plan(estate, changes={"overrides": overrides})["unfit"].keys() == {WARNING}
+
+
+@pytest.mark.parametrize("labels", [{}, {"severity": {"critical": "page"}}])
+def test_a_later_run_keeps_the_installed_rule_and_still_omits_the_other(estate, tmp_path, labels):
+    texts = []
+    for days in (7, 1, 90):
+        estate.export(certificate(days))
+        planned = plan(estate, changes={"labels": labels}, directory=str(tmp_path))
+        texts.append(yaml.safe_dump(monitoring_rules(SOURCE, ["certificates"], "a", labels=labels, _plan=planned)))
+        (tmp_path / "monitoring-health.yml").write_text(f"{planned['record']}\n{texts[-1]}")
+    assert [text.count("alert: CertificateExpiring") for text in texts] == [1, 1, 2]
+
+
+def test_prometheus_accepts_the_query_of_every_alert_and_of_every_need(estate):
+    estate.export("")
+    rules = monitoring_rules(load_declarations(), [], "", _for_trial=True)
+    for group in rules["groups"]:
+        group["rules"] += [{**rule, "expr": rule["unmet_if"]} for rule in group["rules"] if "unmet_if" in rule]
+    warnings = []
+    plan(estate, warnings.append, rules=rules, components=STANDARD["components"], expected_targets={"prometheus": 2})
+    assert {"VaultDown", "MonitoringTargetVanished", "VaultCanarySilent"} <= list_announced(warnings)
+
+
+def test_the_form_for_pods_is_evaluated(estate):
+    estate.export(
+        f'{certificate(1)}\nkube_cronjob_spec_suspend{{namespace="v",cronjob="backup"}} 1\n'
+        'kube_pod_status_ready{namespace="m",pod="prometheus-0",condition="true"} 1\n'
+        'kube_pod_status_ready{namespace="v",pod="vault-0",condition="true"} 1'
+    )
+    workloads = [
+        Workload("vault", "v", "vault", ["vault-0", "vault-1"], has_state=True),
+        Workload("vault_snapshot", "v", "backup", has_state=True),
+    ]
+    servers = Mock(prometheus=[], alertmanagers=[], kubectl=Mock(namespace="m"))
+    wishes = Wishes(["auto"], {}, {}, partial(monitoring_rules, components=[], prometheus="", _for_trial=True))
+    choice = Choice(servers, read_stack(estate.prometheus).monitors[0], wishes, Record("a", workloads))
+    warnings = []
+    assert choice.make_plan(Record("a"), None, [], warnings.append)["unfit"].keys() == {WARNING, CRITICAL}
+    assert list_announced(warnings) == {"VaultDown", "VaultSnapshotStale"}
+    assert [pod for pod in workloads[0].pods if pod in str(warnings)] == ["vault-1"]
