@@ -15,10 +15,13 @@ description:
     B(The test pages people.) The module resolves its alerts at the end. If it is killed, they expire after 15 minutes.
   - The result V(accepted) means that the service accepted the notification, according to Alertmanager's counters. The
     result V(seen) means that the API in O(verify) also lists the alert.
-  - The module fails unless every tested receiver has one of these two results. It never notifies a receiver of the
-    C(Watchdog) alert, because that would reset the dead man's switch.
+  - The module fails unless every tested receiver has one of these two results. It never notifies a receiver that gets
+    only the C(Watchdog) alert, because that would reset the dead man's switch.
   - The module uses the test routes that M(custodes.security_dr.alertmanager_config) writes. These routes have no time
     intervals. The module warns about each receiver that has a route with time intervals.
+  - For a receiver without a test route, the module chooses labels that take the existing routes, which needs PyYAML.
+    It sends no alert that could inhibit a real alert, or that would join the group of an alert that fires.
+  - The module records a passed test as an expired silence that matches no alert. C(assess_monitoring) reads it.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

@@ -16,17 +16,31 @@ import re
 import secrets
 import time
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any, NamedTuple, Optional
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Optional
 from urllib.parse import quote
 
 from ...base.errors import AlertingError
+from ...base.times import parse_exact_time
 from ...base.untrusted import DataError, check_types, check_value_count, load_json
+from ..prometheus.matchers import Labels
 from .api import Alertmanager, Receiver, Send, filter_by_labels, wait_for
+from .counters import Counts, read_counters
+from .marked_alert import ALERT_NAME, MarkedAlert, choose_alert
 from .own import HEARTBEAT_ALERTS, TEST_LABEL, TEST_SECONDS, encode_receiver
-from .routing import Route, find_routes, is_silenced_by
+from .receipts import build_receipt, store_receipt
+from .routing import (
+    HAS_YAML,
+    Route,
+    find_routes,
+    is_silenced_by,
+    list_ordinary_receivers,
+    parse_config,
+    route_alert,
+    shares_type,
+)
 
-ALERT_NAME = "DeliveryTest"
 ALERT_SECONDS = 900
 """A test alert expires after this time, even if the test is killed."""
 MARGIN_SECONDS = 2
@@ -40,49 +54,38 @@ DETAILS = {
     "inconclusive": "A notification of this type failed or is pending, but it may belong to another alert. See "
     "Alertmanager's log, and repeat the test.",
     "suppressed": "A silence or an inhibit rule suppresses the test alert.",
-    "unreachable": "No test route leads to this receiver. The role alertmanager_routes adds a test route only if "
-    "another route uses the receiver, and if the receiver is not a heartbeat. On Kubernetes, the Helm values "
-    "from deploy_monitoring add it.",
+    "unreachable": "Cannot send a test alert to this receiver.",
     "heartbeat": "Not tested, because a test alert would reset the dead man's switch.",
     "skipped": "Not tested, as requested.",
     "planned": "A test alert would be sent.",
 }
 
 _MAX_PEERS = 20
+_CLOCK_SKEW_SECONDS = 60
 _STATUS = {"config": {"original": str}, "cluster": {"name": str, "status": str, "peers": [{"name": str}]}}
-_ALERTS = [{"receivers": [{"name": str}], "status": {"state": str}}]
+_ALERTS = [{"labels": {str: str}, "receivers": [{"name": str}], "status": {"state": str}}]
 _SILENCES = [{"id": str, "status": {"state": str}, "matchers": [{"name": str, "value": str}]}]
 _GROUPS = [{"receiver": {"name": str}, "alerts": [{"labels": {str: str}}]}]
-_SAMPLE = re.compile(r"^alertmanager_(notification\w*)_total\{(.*)\} (\d{1,20}(?:\.\d+)?(?:e\+\d\d)?)$", re.MULTILINE)
 
 
-class Counts(NamedTuple):
-    """Numbers of notifications of one receiver type."""
-
-    started: float
-    accepted: float
-    failed: float
-
-    @property
-    def pending(self) -> float:
-        """Notifications in progress, plus all resolved notifications that `send_resolved: false` has dropped."""
-        return self.started - self.accepted - self.failed
-
-
-def judge(kind: str, expected: int, before: Counts, after: Counts, timed_out: bool) -> Optional[str]:
+def judge(
+    kind: str, expected: int, before: Counts, after: Counts, timed_out: bool, may_hang: bool = False
+) -> Optional[str]:
     """Return the result for `expected` notifications that began after `before`, or None if it is too early.
 
     Args:
         timed_out: whether Alertmanager has canceled the test's notifications that got no response.
+        may_hang: whether the route lets Alertmanager wait for a response beyond that time.
     """
-    started, accepted, failed = (new - old for old, new in zip(before, after))
+    started, accepted, failed, _requests = (new - old for old, new in zip(before, after))
     is_clean = min(started, accepted) >= expected and failed == 0
     if is_clean and after.pending == 0:
         return "accepted"
     if not timed_out:
         return None
     # Alertmanager may wait for a mail server without any time limit.
-    if is_clean and (kind != "email" or after.pending <= before.pending):
+    has_ended = kind != "email" and not may_hang
+    if is_clean and (has_ended or after.pending <= before.pending):
         return "accepted"
     return "failed" if accepted < expected else "inconclusive"
 
@@ -136,10 +139,13 @@ class DeliveryTest:
     ) -> None:
         self._send, self._url, self._sleep, self._clock = send, url, sleep, clock
         self._alertmanager = Alertmanager(send, url)
-        self._firing: list[tuple[dict[str, str], float]] = []
-        self._process: Optional[list[str]] = None
+        self._firing: list[tuple[Labels, float]] = []
+        self._spared: set[str] = set()
+        self._has_receiver_names = False
+        self._process: Optional[str] = None
         status = self._get("/api/v2/status", _STATUS)
         self._config = (status.get("config") or {}).get("original") or ""
+        self._started_at = parse_exact_time(status.get("uptime"))
         cluster = status.get("cluster") or {}
         if cluster.get("status") == "settling":
             raise AlertingError(f"Cannot test {url}: its cluster is still settling. No alert was sent. Try again.")
@@ -160,19 +166,57 @@ class DeliveryTest:
                 f"{self._url} has no receiver {unknown[0]}. No alert was sent. Its receivers: {', '.join(names)}."
             )
         beats = self._find_alerts(f'alertname=~"{"|".join(HEARTBEAT_ALERTS)}"')
-        heartbeats = {name for alert in beats for name in _list_receivers(alert)}
+        heartbeats = {name for alert in beats for name in _list_receivers(alert) if self._is_switch(name, alert)}
+        self._spared = {*heartbeats, *skip}
         timed = find_timed_receivers(self._config)
         results: list[dict[str, Any]] = []
         for name, kinds in zip(names, integrations):
-            result = "heartbeat" if name in heartbeats else "unreachable"
-            # A receiver with a test route gets real alerts, so it needs the test even if it also gets a heartbeat.
-            result = "planned" if f'- {TEST_LABEL}="{encode_receiver(name)}"\n' in self._config else result
-            result = "skipped" if name in skip or (only and name not in only) else result
-            if kinds:
-                items = [{"type": kind, "count": count, "result": result} for kind, count in kinds.items()]
-                results.append({"name": name, "result": result, "detail": DETAILS[result], "integrations": items})
-                results[-1]["has_time_intervals"] = name.replace("'", "") in timed
+            if not kinds:
+                continue
+            items = [{"type": kind, "count": count} for kind, count in kinds.items()]
+            bypasses_intervals = name.replace("'", "") in timed and self._has_test_route(name)
+            item = {"name": name, "integrations": items, "has_time_intervals": bypasses_intervals}
+            results.append(item)
+            if name in skip or (only and name not in only):
+                _set_result(item, "skipped")
+            elif name in heartbeats:
+                _set_result(item, "heartbeat")
+            elif alert := self._choose_alert(item, "TEST_ID"):
+                _set_result(item, "planned", _describe_way(alert))
         return results
+
+    def _has_test_route(self, name: str) -> bool:
+        """Return whether a receiver has a test route of the collection, which bypasses the operator's routes."""
+        return f'- {TEST_LABEL}="{encode_receiver(name)}"\n' in self._config
+
+    def _is_switch(self, name: str, heartbeat: Mapping[str, Any]) -> bool:
+        """Return whether a receiver of a heartbeat gets no real alerts."""
+        if self._has_test_route(name):
+            return False
+        with suppress(AlertingError):
+            return name not in list_ordinary_receivers(self._parse_config(), heartbeat.get("labels") or {})
+        return True
+
+    def _parse_config(self) -> Any:
+        if not HAS_YAML:
+            raise AlertingError("This host needs PyYAML to read the routes. Install it.")
+        config = parse_config(self._config)
+        # This rejects a configuration without valid routes.
+        route_alert(config, {})
+        return config
+
+    def _choose_alert(self, item: dict[str, Any], marker: str) -> Optional[MarkedAlert]:
+        """Return the test alert for a receiver, or else put the reason into its result."""
+        name = item["name"]
+        if self._has_test_route(name):
+            labels = {"alertname": ALERT_NAME, "severity": "critical", TEST_LABEL: encode_receiver(name)}
+            return MarkedAlert({**labels, "test_id": marker})
+        firing = [alert.get("labels") or {} for alert in self._find_alerts('test_id=""')]
+        try:
+            return choose_alert(self._parse_config(), name, marker, firing, self._spared)
+        except AlertingError as error:
+            _set_result(item, "unreachable", str(error))
+            return None
 
     def run(self, plan: Sequence[dict[str, Any]], apis: Mapping[str, Receiver], wait: float) -> None:
         """Test the planned receivers and update `plan`. Wait up to `wait` seconds for each receiver API in `apis`."""
@@ -245,8 +289,11 @@ class DeliveryTest:
 
     def _test(self, item: dict[str, Any], api: Optional[Receiver], wait: float) -> None:
         marker, since = f"test{secrets.token_hex(8)}", time.time() - 1
-        labels = {"alertname": ALERT_NAME, "severity": "critical", TEST_LABEL: encode_receiver(item["name"])}
-        results = self._notify(item, {**labels, "test_id": marker}, since)
+        # A real alert may have begun since the plan.
+        alert = self._choose_alert(item, marker)
+        if not alert:
+            return
+        results = self._notify(item, alert, since)
         for integration in item["integrations"]:
             integration["result"] = results[integration["type"]]
         result = next((name for name in ("failed", "inconclusive") if name in results.values()), min(results.values()))
@@ -258,24 +305,47 @@ class DeliveryTest:
             result = "seen" if found else "not_seen" if result == "accepted" else result
             if is_single:
                 item["integrations"][0]["result"] = result
+        if result in PASSED:
+            problem = self._store_receipts(item["name"], results)
         item.update(result=result, detail=f"{DETAILS[result]} {problem}".strip(), marker=marker)
         if result in ("failed", "inconclusive"):
             # Alertmanager is already retrying. Its failure must not count against the next receiver.
             self._resolve_last()
             self._sleep(2 * self._delay + TEST_SECONDS + MARGIN_SECONDS)
 
-    def _notify(self, item: Mapping[str, Any], labels: dict[str, str], since: float) -> dict[str, str]:
+    def _store_receipts(self, name: str, kinds: Iterable[str]) -> str:
+        """Return the problem, or "". The delivery has worked in either case."""
+        try:
+            for kind, counts in self._read_counts([name], kinds).items():
+                store_receipt(self._send, build_receipt(name, kind, self._started_at, counts.failed_requests))
+        except AlertingError as error:
+            return f"Cannot record the result for assess_monitoring: {error}"
+        return ""
+
+    def _notify(self, item: Mapping[str, Any], alert: MarkedAlert, since: float) -> dict[str, str]:
         """Send the test alert. Return the result for each integration type."""
-        expected = {integration["type"]: integration["count"] for integration in item["integrations"]}
-        before = self._read_counts([item["name"]], expected)
+        labels = alert.labels
+        own = {integration["type"]: integration["count"] for integration in item["integrations"]}
+        before = self._read_counts([item["name"]], own)
+        receivers = {item["name"]}
+        expected = own
+        if alert.routes:
+            receivers = {route.receiver for route in find_routes(self._config, labels)}
+            counted = [one for one in alert.routes if one.receiver == item["name"] or not self._has_receiver_names]
+            expected = Counter(kind for route in counted for kind in route.integrations if kind in own)
+        end = since + ALERT_SECONDS
+        # Alertmanager sends an alert that is older than group_wait immediately, so few others can disturb the counters.
+        since -= max((route.group_wait + _CLOCK_SKEW_SECONDS for route in alert.routes), default=0)
         self._firing.append((labels, since))
         summary = f"Delivery test {labels['test_id']} for the receiver {item['name']}. No action is needed."
-        self._alertmanager.post(labels, {"summary": summary, "description": summary}, since, since + ALERT_SECONDS)
+        self._alertmanager.post(labels, {"summary": summary, "description": summary}, since, end)
+        if alert.hold:
+            self._wait_for_group(item["name"], before, alert.hold)
         start_time = self._clock() + self._delay
         results: dict[str, str] = {}
         while len(results) < len(expected):
             alerts = self._find_alerts(f'test_id="{labels["test_id"]}"')
-            if not alerts or _list_receivers(alerts[0]) != [item["name"]]:
+            if not alerts or set(_list_receivers(alerts[0])) != receivers:
                 return dict.fromkeys(expected, "unreachable")
             if (alerts[0].get("status") or {}).get("state") == "suppressed":
                 return dict.fromkeys(expected, "suppressed")
@@ -283,10 +353,25 @@ class DeliveryTest:
             if elapsed >= MARGIN_SECONDS:
                 after, timed_out = self._read_counts([item["name"]], expected), elapsed >= TEST_SECONDS + MARGIN_SECONDS
                 for kind in expected.keys() - results.keys():
-                    if result := judge(kind, expected[kind], before[kind], after[kind], timed_out):
+                    result = judge(kind, expected[kind], before[kind], after[kind], timed_out, bool(alert.routes))
+                    if result == "failed" and after[kind].accepted - before[kind].accepted >= own[kind]:
+                        # The failure may belong to another receiver of this alert.
+                        result = "inconclusive"
+                    if result:
                         results[kind] = result
             self._sleep(0.25)
         return results
+
+    def _wait_for_group(self, name: str, before: Mapping[str, Counts], seconds: float) -> None:
+        """Wait until the alert's group has notified. The API does not show a group whose alerts have just ended."""
+        config = self._parse_config()
+        kinds = [kind for kind in before if self._has_receiver_names or not shares_type(config, name, kind)]
+
+        def has_started() -> bool:
+            after = self._read_counts([name], kinds)
+            return any(after[kind].started > before[kind].started for kind in kinds)
+
+        wait_for(has_started, seconds, self._sleep, self._clock)
 
     def _resolve_last(self) -> None:
         labels, since = self._firing.pop()
@@ -295,29 +380,16 @@ class DeliveryTest:
         except AlertingError as error:
             raise AlertingError(f"{error} The {ALERT_NAME} alerts expire within {ALERT_SECONDS} s.") from error
 
-    def _read_counts(self, receivers: Sequence[str], kinds: Mapping[str, int]) -> dict[str, Counts]:
-        status, text = self._send("GET", "/metrics")
-        process = re.findall(r"(?m)^process_start_time_seconds (\S+)$", text)
-        if status != 200 or not _SAMPLE.search(text):
-            raise AlertingError(f"{self._url}/metrics returned HTTP {status} without notification counters.")
-        if self._process not in (None, process):
+    def _read_counts(self, receivers: Sequence[str], kinds: Iterable[str]) -> dict[str, Counts]:
+        counters = read_counters(self._send, self._url)
+        if self._process not in (None, counters.process):
             raise AlertingError(
                 f"Cannot finish the test: {self._url} has restarted, or it is the address of several instances. Test "
                 "each instance at its own address."
             )
-        self._process = process
-        # Only the feature flag receiver-name-in-metrics adds this label.
-        own = ['receiver_name="' + name.replace("\\", "\\\\").replace('"', '\\"') + '"' for name in receivers]
-        counts = {}
-        for kind in kinds:
-            sums: Counter[str] = Counter()
-            for name, labels, value in _SAMPLE.findall(text):
-                is_own = "receiver_name=" not in labels or any(label in labels for label in own)
-                if f'integration="{kind}"' in labels and is_own:
-                    sums[name] += int(float(value))
-            accepted = sums["notification_requests"] - sums["notification_requests_failed"]
-            counts[kind] = Counts(sums["notifications"], accepted, sums["notifications_failed"])
-        return counts
+        self._process = counters.process
+        self._has_receiver_names = counters.has_receiver_names
+        return {kind: counters.select(kind, receivers) for kind in kinds}
 
     def _find_alerts(self, matcher: str) -> Any:
         return self._get(f"/api/v2/alerts?filter={quote(matcher)}", _ALERTS)
@@ -338,3 +410,23 @@ class DeliveryTest:
 
 def _list_receivers(alert: Mapping[str, Any]) -> list[str]:
     return [receiver.get("name") for receiver in alert.get("receivers") or []]
+
+
+def _set_result(item: dict[str, Any], result: str, note: str = "") -> None:
+    item.update(result=result, detail=f"{DETAILS[result]} {note}".strip())
+    for integration in item["integrations"]:
+        integration["result"] = result
+
+
+def _describe_way(alert: MarkedAlert) -> str:
+    if not alert.routes:
+        return ""
+    names = ", ".join(route.receiver for route in alert.routes)
+    labels = ", ".join(f"{name}={value}" for name, value in alert.labels.items())
+    text = f"With {labels}, it takes your routes to {names}."
+    if alert.hold:
+        text += (
+            f" A real alert that begins during the test can share its group, and then waits up to {alert.hold:g} s."
+            " To prevent that, add test_id to group_by."
+        )
+    return text

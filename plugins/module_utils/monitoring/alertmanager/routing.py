@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from ...base.errors import AlertingError
@@ -26,6 +27,8 @@ else:
 
 _INHERITED = {"receiver": "", "group_wait": "30s", "group_interval": "5m", "repeat_interval": "4h", "group_by": ()}
 _SILENCE_OPERATORS = {(True, False): "=", (False, False): "!=", (True, True): "=~", (False, True): "!~"}
+_MAX_EXAMPLES = 3
+_parse_matchers = lru_cache(maxsize=4096)(parse_matchers)
 
 
 class Route(NamedTuple):
@@ -115,7 +118,42 @@ def iter_matchers(section: Mapping[str, Any], prefix: str = "") -> Iterator[Matc
         for name, value in section.get(prefix + key, {}).items():
             yield Matcher(name, operator, value)
     for text in section.get(f"{prefix}matchers", []):
-        yield from parse_matchers(text)
+        yield from _parse_matchers(text)
+
+
+def shares_type(config: Mapping[str, Any], receiver: str, kind: str) -> bool:
+    """Return whether another receiver has an integration of this type."""
+    return any(kind in list_integrations(other) for other in config["receivers"] if other["name"] != receiver)
+
+
+def iter_label_changes(route: Mapping[str, Any], labels: Labels) -> Iterator[Labels]:
+    """Yield the changes with which an alert matches this route, and each route below it. Raises AlertingError.
+
+    An earlier route can still take the alert, so check each result with `route_alert`.
+    """
+    unmet = next((matcher for matcher in iter_matchers(route) if not matcher.accepts(labels)), None)
+    if not unmet:
+        yield {}
+        for child in route.get("routes") or []:
+            yield from iter_label_changes(child, labels)
+        return
+    conditions = [matcher for matcher in iter_matchers(route) if matcher.name == unmet.name]
+    values = [value for value in _list_examples(unmet) if matches(conditions, {unmet.name: value})]
+    for value in values[:_MAX_EXAMPLES]:
+        change = {unmet.name: value}
+        yield from ({**change, **more} for more in iter_label_changes(route, {**labels, **change}))
+
+
+def _list_examples(matcher: Matcher) -> list[str]:
+    """Return values that may meet a condition. Of regular expressions, it knows alternatives and wildcards."""
+    if matcher.operator == "=":
+        return [matcher.value]
+    if matcher.operator != "=~":
+        return ["", "test"]
+    pattern = re.sub(r"\.[*+]", "test", matcher.value)
+    first_choices = re.sub(r"\|[^()]*(?=\))", "", pattern)
+    texts = [*pattern.split("|"), first_choices]
+    return list(dict.fromkeys(re.sub(r"\(\?i?:?|[()^$?\\]", "", text) for text in texts))
 
 
 def _to_route(leaf: Mapping[str, Any], receiver: Mapping[str, Any], labels: Labels) -> Route:

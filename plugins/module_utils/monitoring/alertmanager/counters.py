@@ -1,0 +1,74 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read an Alertmanager's counters of notifications. They begin with its process, and carry no time.
+
+All receivers of one type share them, unless Alertmanager has the feature flag receiver-name-in-metrics.
+
+Source: Alertmanager's RetryStage in notify/.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
+
+from ...base.errors import AlertingError
+from ..prometheus.api import Sample
+from ..prometheus.matchers import parse_matchers
+from .api import Send
+
+NAMES = "alertmanager_notification(?:s|_requests)(?:_failed)?_total"
+_SAMPLE = re.compile(rf"(?m)^({NAMES}\{{.{{0,2000}}\}}) (\d{{1,20}}(?:\.\d+)?(?:e\+\d\d)?)$")
+
+
+class Counts(NamedTuple):
+    """Numbers of notifications of one receiver type. A notification has `failed` when its retries have ended."""
+
+    started: int
+    accepted: int
+    failed: int
+    failed_requests: int = 0
+
+    @property
+    def pending(self) -> int:
+        """Notifications in progress, plus all resolved notifications that `send_resolved: false` has dropped."""
+        return self.started - self.accepted - self.failed
+
+
+class Counters(NamedTuple):
+    """The counters at one moment. `process` changes with a restart."""
+
+    samples: Sequence[Sample]
+    process: str = ""
+
+    @property
+    def has_receiver_names(self) -> bool:
+        """Whether each receiver has its own counters."""
+        return any("receiver_name" in sample.labels for sample in self.samples)
+
+    def select(self, kind: str, receivers: Collection[str]) -> Counts:
+        """Return the counts of an integration type that include those of these receivers."""
+        sums: Counter[str] = Counter()
+        for labels, value in self.samples:
+            is_own = "receiver_name" not in labels or labels["receiver_name"] in receivers
+            if is_own and labels.get("integration") == kind:
+                sums[labels.get("__name__", "").removeprefix("alertmanager_")] += int(value)
+        failed_requests = sums["notification_requests_failed_total"]
+        accepted = sums["notification_requests_total"] - failed_requests
+        return Counts(sums["notifications_total"], accepted, sums["notifications_failed_total"], failed_requests)
+
+
+def read_counters(send: Send, url: str) -> Counters:
+    """Return the present counters of the instance at `url`. Raises AlertingError."""
+    status, text = send("GET", "/metrics")
+    samples = []
+    for series, number in _SAMPLE.findall(text):
+        labels = {matcher.name: matcher.value for matcher in parse_matchers(series)}
+        samples.append(Sample(labels, float(number)))
+    if status != 200 or not samples:
+        raise AlertingError(f"{url}/metrics returned HTTP {status} without notification counters.")
+    process = re.search(r"(?m)^process_start_time_seconds (\S{1,40})$", text)
+    return Counters(samples, process[1] if process else "")
