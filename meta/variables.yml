@@ -315,7 +315,10 @@ playbooks:
       vault_snapshot_dest: Output file or directory on the controller. A missing directory must end with a slash.
       vault_snapshot_max_age: Reuse an existing verified snapshot if it is no older than this number of seconds.
   test_alert_delivery:
+    also: [monitoring_ca_cert, monitoring_username, monitoring_password]
     variables:
+      monitoring_prometheus: Address of a Prometheus, whose Alertmanagers are tested if the inventory has none.
+      monitoring_alertmanager: Addresses of those Alertmanagers, if the addresses in prometheus.yml do not work from here or need the login.
       monitoring_kubernetes: NAMESPACE or NAMESPACE/NAME of a Prometheus resource, in kubectl's current context.
       alert_delivery_confirm: "true skips the question. Default: false."
       alert_delivery_receivers: "Names of the receivers to test. Default: all."

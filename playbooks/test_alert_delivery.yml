@@ -2,39 +2,54 @@
 # Send a test alert to every receiver of every Alertmanager instance. This pages people, so the playbook asks first.
 #
 #   ansible-playbook -i inventory custodes.security_dr.test_alert_delivery
+#   ansible-playbook custodes.security_dr.test_alert_delivery -e monitoring_prometheus=https://mon-1:9090
 #
 # Its variables are in docs/reference/playbook-variables.md#test_alert_delivery.
 #
-# With --check, the playbook only lists the receivers. See docs/guides/monitoring.md.
+# With --check, the playbook only lists the receivers. See docs/guides/prove-a-receiver.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
+  vars: &places
+    # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
+    __alert_delivery_in_pods: "{{ monitoring_kubernetes | default(hostvars['localhost'].monitoring_kubernetes) | default('') is truthy }}"
+    __alert_delivery_has_address: >-
+      {{ (monitoring_prometheus | default(hostvars['localhost'].monitoring_prometheus) | default('')
+      or monitoring_alertmanager | default(hostvars['localhost'].monitoring_alertmanager) | default('')) is truthy }}
+    __alert_delivery_group: >-
+      {{ monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts)
+      | default('alertmanager' if groups.alertmanager | default([]) else '') }}
+    # Without hosts of Alertmanager, the test finds the servers as the assessment does.
+    __alert_delivery_finder: "{{ 'localhost' if __alert_delivery_has_address | bool else groups.prometheus[0] | default('alertmanager') }}"
+    __alert_delivery_hosts: "{{ 'localhost' if __alert_delivery_in_pods | bool else __alert_delivery_group or __alert_delivery_finder }}"
   tasks:
     - name: Check the hosts, the tags and the variables
       custodes.security_dr._check_selection:
         playbook: test_alert_delivery
         any_host_in:
-          - "{{ 'localhost' if hostvars['localhost'].monitoring_kubernetes | default('') else monitoring_alertmanager_hosts | default('alertmanager') }}"
+          - "{{ __alert_delivery_hosts }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __custodes_start
       tags: always
 
 - name: Test the delivery from each Alertmanager
-  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: >-
-    {{ 'localhost' if monitoring_kubernetes | default(hostvars['localhost'].monitoring_kubernetes) | default('')
-    else monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts) | default('alertmanager') }}
+  hosts: "{{ __alert_delivery_hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    __alert_delivery_urls: "{{ __alert_delivery_pods.urls | default([alertmanager_routes_url | default('http://127.0.0.1:9093')]) }}"
+    <<: *places
+    __alert_delivery_listed: "{{ __alert_delivery_pods.urls | default(__alert_delivery_found.urls) | default([]) }}"
+    __alert_delivery_urls: "{{ __alert_delivery_listed or [alertmanager_routes_url | default('http://127.0.0.1:9093')] }}"
+    __alert_delivery_pods_ca: "{{ monitoring_ca_cert | default('', true) | custodes.security_dr.controller_path if __alert_delivery_in_pods | bool else '' }}"
   module_defaults:
     custodes.security_dr.alertmanager_delivery_test:
       kubernetes: "{{ __alert_delivery_pods.kubernetes | default(omit) }}"
-      ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
+      ca_cert: "{{ __alert_delivery_found.ca_cert | default('') or alertmanager_routes_ca_cert | default('') or __alert_delivery_pods_ca or omit }}"
+      url_username: "{{ __alert_delivery_found.username | default(omit, true) }}"
+      url_password: "{{ monitoring_password | default(monitoring_rules_password) | default('') if __alert_delivery_found.username | default('') else omit }}"
       receivers: "{{ alert_delivery_receivers | default([]) }}"
       skip: "{{ alert_delivery_skip | default([]) }}"
       verify: "{{ alert_delivery_verify | default([]) }}"
@@ -48,13 +63,20 @@
       when: monitoring_kubernetes | default('') is truthy
       register: __alert_delivery_pods
 
+    - name: Find the Alertmanagers
+      custodes.security_dr._monitoring_assessment:
+        step: list_alertmanagers
+        settings: {}
+      when: not __alert_delivery_in_pods | bool and not __alert_delivery_group
+      register: __alert_delivery_found
+
     # The loops count, because an item would show a password in the address.
     - name: List the receivers
       custodes.security_dr.alertmanager_delivery_test:
         url: "{{ __alert_delivery_urls[item] }}"
       loop: "{{ range(__alert_delivery_urls | length) | list }}"
       loop_control:
-        label: "{{ __alert_delivery_pods.urls[item] | default(inventory_hostname) }}"
+        label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
       check_mode: true
       changed_when: false
       register: __alert_delivery_plan
@@ -68,7 +90,7 @@
       block:
         - name: Ask for confirmation
           custodes.security_dr._prompt:
-            prompt: Each planned receiver gets one critical test alert from each instance. This pages people. Type yes to continue
+            prompt: Each instance sends one test alert for each planned receiver. This pages people. Type yes to continue
           when: not alert_delivery_confirm | default(false) | bool
           register: __alert_delivery_answer
 
@@ -84,7 +106,7 @@
             confirm: true
           loop: "{{ range(__alert_delivery_urls | length) | list }}"
           loop_control:
-            label: "{{ __alert_delivery_pods.urls[item] | default(inventory_hostname) }}"
+            label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
           register: __alert_delivery_result
 
         - name: Show the result for each receiver
@@ -92,7 +114,7 @@
             msg: "{{ __alert_delivery_result.results[item].summary }}"
           loop: "{{ range(__alert_delivery_urls | length) | list }}"
           loop_control:
-            label: "{{ __alert_delivery_pods.urls[item] | default(inventory_hostname) }}"
+            label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
 
 - name: Repeat the warnings about the variables
   ansible.builtin.import_playbook: plays/_repeat_warnings.yml

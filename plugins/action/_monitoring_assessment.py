@@ -24,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
     AssessmentSettings,
     PlaceSettings,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
@@ -53,6 +54,7 @@ class ActionModule(Action):
         if not given.get("has_prometheus", True):
             repeat_warnings(variables)
             return {"changed": False, "skipped": True}
+        is_listing = options.get("step") == "list_alertmanagers"
         reader = Reader("assess_monitoring", self._templar, variables)
         try:
             if options.get("step") == "choose_host":
@@ -63,24 +65,42 @@ class ActionModule(Action):
             settings = reader.read(AssessmentSettings)
             if variables["inventory_hostname"] != "localhost":
                 settings = replace(settings, kubernetes="")
+            if is_listing:
+                return {"changed": False, **self._list_alertmanagers(settings, variables)}
             assessment = self._assess(_build_request(settings), settings.password, variables)
             return self._show(assessment, settings, variables)
         except CustodesError as error:
-            message = f"Cannot assess the monitoring. {error}"
+            message = f"Cannot {'find the Alertmanagers' if is_listing else 'assess the monitoring'}. {error}"
             repeat_warnings(variables)
             if given.get("is_optional") and (reader.get("monitoring_assess_fail_on") or NEVER) == NEVER:
                 Display().warning(f"{message} To repeat only this step, run assess_monitoring.")
                 return {"changed": False}
             return {"failed": True, "msg": message, "error_type": type(error).__name__}
 
-    def _assess(self, request: dict[str, Any], password: str, variables: dict[str, Any]) -> Mapping[str, Any]:
-        options: dict[str, Any] = {"settings": request}
+    def _list_alertmanagers(self, settings: AssessmentSettings, variables: dict[str, Any]) -> dict[str, Any]:
+        """Return the addresses for the delivery test, and the CA file on the host of this task."""
+        is_controller = variables["inventory_hostname"] == "localhost"
+        ca_cert = controller_path(settings.ca_cert) if is_controller else settings.rules_ca_cert
+        if settings.alertmanager:
+            # The playbook shows the addresses. The client refuses one that contains a password.
+            urls = [Http(url, server_name="Alertmanager").url for url in settings.alertmanager]
+            return {"urls": urls, "ca_cert": ca_cert, "username": settings.username}
+        # A discovered address gets no login.
+        result = self._call("list_alertmanagers", _build_request(settings), settings.password, variables)
+        return {"urls": result["urls"], "ca_cert": ca_cert}
+
+    def _call(self, step: str, request: dict[str, Any], password: str, variables: dict[str, Any]) -> Any:
+        options: dict[str, Any] = {"step": step, "settings": request}
         if password:
             options["url_password"] = password
+        result = to_plain(self._execute_module(_MODULE, options, task_vars=variables))
+        if result.get("failed"):
+            raise AlertingError(result.get("msg"))
+        return result
+
+    def _assess(self, request: dict[str, Any], password: str, variables: dict[str, Any]) -> Mapping[str, Any]:
         for _attempt in range(2):
-            result = to_plain(self._execute_module(_MODULE, options, task_vars=variables))
-            if result.get("failed"):
-                raise AlertingError(result.get("msg"))
+            result = self._call("assess", request, password, variables)
             if "assessment" in result:
                 return dict(result["assessment"])
             request["parsed"] = {key: parse_config(bytes.fromhex(key).decode()) for key in result["unparsed"]}
@@ -89,11 +109,23 @@ class ActionModule(Action):
     def _show(
         self, assessment: Mapping[str, Any], settings: AssessmentSettings, variables: Mapping[str, Any]
     ) -> dict[str, Any]:
-        namespace = settings.kubernetes if isinstance(settings.kubernetes, str) else ""
-        built = report.build_report(assessment, get_start_warnings(variables), list_inventories(variables), namespace)
+        access = _describe_access(settings)
+        built = report.build_report(assessment, get_start_warnings(variables), list_inventories(variables), access)
         show(built)
         stem = Path(settings.assess_directory, report.NAME)
         return conclude(built, assessment, stem, settings.assess_fail_on, check_mode=self._task.check_mode)
+
+
+def _describe_access(settings: AssessmentSettings) -> dict[str, str]:
+    """Return the variables with which another playbook reaches the same servers, without the password."""
+    variables = {
+        "monitoring_kubernetes": settings.kubernetes if isinstance(settings.kubernetes, str) else "",
+        "monitoring_prometheus": ",".join(settings.prometheus),
+        "monitoring_alertmanager": ",".join(settings.alertmanager),
+        "monitoring_ca_cert": settings.ca_cert,
+        "monitoring_username": settings.username,
+    }
+    return {name: value for name, value in variables.items() if value}
 
 
 def _choose_host(settings: PlaceSettings, hosts: list[str]) -> str:

@@ -30,7 +30,7 @@ options:
   step:
     description: Step of the playbook.
     type: str
-    choices: [choose_host, assess]
+    choices: [choose_host, assess, list_alertmanagers]
     default: assess
   settings:
     description: The request. The action adds the playbook's variables.
@@ -75,7 +75,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
 
 SPEC: dict[str, dict[str, Any]] = {
-    "step": {"type": "str", "choices": ["choose_host", "assess"], "default": "assess"},
+    "step": {"type": "str", "choices": ["choose_host", "assess", "list_alertmanagers"], "default": "assess"},
     "settings": {"type": "dict", "required": True},
     "url_password": {"type": "str", "no_log": True},
 }
@@ -84,7 +84,28 @@ SPEC: dict[str, dict[str, Any]] = {
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(SPEC, vault=False)
-    module.run(lambda: _run(module.params["settings"], module.params["url_password"] or ""))
+    step = _list_alertmanagers if module.params["step"] == "list_alertmanagers" else _run
+    module.run(lambda: step(module.params["settings"], module.params["url_password"] or ""))
+
+
+def _read_stack(settings: dict[str, Any], password: str) -> Stack:
+    try:
+        context = create_tls_context(settings["ca_file"], pem=settings["ca_pem"])
+    except OSError as error:
+        raise AlertingError(f"Cannot use the CA certificates: {error.strerror or error}.") from error
+    pods = Servers(settings["kubernetes"]) if settings.get("kubernetes") else None
+    login = settings["username"], password
+    return Stack(Access(settings["prometheus"], settings["alertmanagers"], context, *login, pods))
+
+
+def _list_alertmanagers(settings: dict[str, Any], password: str) -> dict[str, Any]:
+    monitors = _read_stack(settings, password).monitors
+    errors = [error for monitor in monitors for error in monitor.unread_notifiers]
+    urls = sorted({notifier.url for monitor in monitors for notifier in monitor.notifiers})
+    if errors or not urls:
+        problem = errors[0] if errors else f"{monitors[0].url} has no Alertmanager."
+        raise AlertingError(f"{problem} No alert was sent. Set monitoring_alertmanager to the addresses to test.")
+    return {"changed": False, "urls": urls}
 
 
 def _run(settings: dict[str, Any], password: str) -> dict[str, Any]:
@@ -94,13 +115,7 @@ def _run(settings: dict[str, Any], password: str) -> dict[str, Any]:
             f"This host has no {settings['promtool']}. Set monitoring_rules_promtool to its path. "
             "The program is part of Prometheus' release archive."
         )
-    try:
-        context = create_tls_context(settings["ca_file"], pem=settings["ca_pem"])
-    except OSError as error:
-        raise AlertingError(f"Cannot use the CA certificates: {error.strerror or error}.") from error
-    pods = Servers(settings["kubernetes"]) if settings.get("kubernetes") else None
-    login = settings["username"], password
-    stack = Stack(Access(settings["prometheus"], settings["alertmanagers"], context, *login, pods))
+    stack = _read_stack(settings, password)
     servers: list[Server] = [*stack.monitors, *stack.notifiers]
     # For a host without PyYAML, the action parses the texts and calls again. A result would escape plain text.
     keys = {server: server.config_text.encode().hex() for server in servers}

@@ -6,8 +6,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
-from functools import cache
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cache, partial
 from typing import Optional
 
 from ...base.errors import AlertingError
@@ -17,25 +17,25 @@ from ..alertmanager.routing import Route, iter_matchers, iter_silence_matchers, 
 from ..prometheus.matchers import Labels, matches
 from .failures import Failure
 from .outcomes import LATE, NOBODY, PAGED, UNKNOWN, Outcome, format_bound
+from .receivers import Health, Receivers
 from .relabeling import relabel
 from .rulebook import LoadedRule
 from .simulation import Firing
 from .stack import Monitor, Notifier, Server, Stack
 from .time_intervals import find_wait
+from .unrouted import find_route_fix
 
 HEARTBEAT_FIX = (
     "send a heartbeat to an outside service (alertmanager_routes_watchdog, or on Kubernetes deploy_monitoring)"
 )
 _DOUBT_FIX = "Correct that, or prove the way in a drill. A heartbeat shows that Prometheus reaches Alertmanager."
+_RECEIVER_FIX = "Find the failed requests in Alertmanager's log, repair the receiver, and run test_alert_delivery."
 _PEER_TIMEOUT = 15
 """Default seconds that an Alertmanager waits for each peer before it. Its API does not show the setting."""
+_ARRIVED = -math.inf
 _SENDING_SECONDS = 3
 _RESEND_SECONDS = 60
 """Prometheus repeats an alert after this time. The first attempt after a start finds no Alertmanager yet."""
-_FAILING_INTEGRATIONS = (
-    "sum by (integration) (rate(alertmanager_notification_requests_failed_total[15m])) "
-    "> sum by (integration) (rate(alertmanager_notification_requests_total[15m])) / 2"
-)
 
 
 def is_heartbeat(rule: LoadedRule) -> bool:
@@ -48,21 +48,67 @@ def describe_receiver(route: Route) -> str:
     return f"{route.receiver} ({', '.join(route.integrations)})"
 
 
+class _Alerts:
+    """The alerts of an Alertmanager, each with the seconds until it arrives. An index keeps thousands of them cheap."""
+
+    def __init__(self, notifier: Notifier, alerts: Iterable[tuple[float, Labels]]) -> None:
+        self._rules = list(enumerate(notifier.config.get("inhibit_rules", []), 1))
+        self._arrivals: dict[object, float] = {}
+        self._groups: dict[object, list[tuple[float, Labels]]] = {}
+        self._sources: dict[object, tuple[float, Labels]] = {}
+        for seconds, labels in sorted(alerts, key=lambda alert: alert[0]):
+            self._arrivals.setdefault(frozenset(labels.items()), seconds)
+            for route in route_alert(notifier.config, labels):
+                self._groups.setdefault(route.group, []).append((seconds, labels))
+            for number, equal, is_source, is_target in self._iter_roles(labels):
+                if is_source:
+                    self._sources.setdefault((number, equal, is_target), (seconds, labels))
+
+    def has_now(self, labels: Labels) -> bool:
+        """Return whether this alert has arrived already."""
+        return self._arrivals.get(frozenset(labels.items())) == _ARRIVED
+
+    def has_group(self, route: Route, labels: Labels, before: float) -> bool:
+        """Return whether another alert opens the group of this one earlier."""
+        arrivals = (seconds for seconds, other in self._groups.get(route.group, ()) if other != labels)
+        return next(arrivals, math.inf) < before
+
+    def find_inhibition(self, labels: Labels, until: float) -> Optional[Outcome]:
+        """Return the inhibition by an alert that arrives within these seconds."""
+        for number, equal, is_source, is_target in self._iter_roles(labels):
+            # Alerts that match both sides do not inhibit each other.
+            for source_is_target in (False,) if is_source else (False, True):
+                seconds, source = self._sources.get((number, equal, source_is_target), (math.inf, {}))
+                if is_target and seconds <= until:
+                    reason = f"{labels.get('alertname', '')} fires, but {source.get('alertname')} inhibits it"
+                    fix = f"Narrow inhibit rule {number}. A label that both alerts lack counts as equal."
+                    return Outcome(NOBODY, reason, fix)
+        return None
+
+    def _iter_roles(self, labels: Labels) -> Iterator[tuple[int, object, bool, bool]]:
+        """Yield each inhibit rule's number, the values of `equal`, and whether the alert is a source and a target."""
+        for number, rule in self._rules:
+            equal = tuple(labels.get(name) for name in rule.get("equal", []))
+            is_source = matches(iter_matchers(rule, "source_"), labels)
+            yield number, equal, is_source, matches(iter_matchers(rule, "target_"), labels)
+
+
 class Delivery:
     """The paths from the Prometheus servers to the receivers, at the Unix time `now`. Raises AlertingError."""
 
     def __init__(self, stack: Stack, now: float) -> None:
         self._stack = stack
         self._now = now
-        samples = [sample for monitor in stack.monitors for sample in monitor.api.query(_FAILING_INTEGRATIONS)]
-        self._failing_integrations = {sample.labels.get("integration") for sample in samples}
-        self._get_groups = cache(lambda notifier: _list_groups(notifier, notifier.alerts))
+        self._receivers = Receivers(stack, now)
+        self._get_present = cache(lambda notifier: _Alerts(notifier, self._iter_present(notifier)))
+        self._get_link_problem = cache(self._check_link)
 
     def follow(self, failure: Failure, firings: Sequence[Firing]) -> Iterator[Outcome]:
         """Yield an outcome for each way that one of these alerts takes."""
+        get_predicted = cache(partial(_index_firings, firings))
         for firing in firings:
             try:
-                yield from self._send(failure, firing, firings)
+                yield from self._send(failure, firing, get_predicted)
             except AlertingError as error:
                 yield Outcome(UNKNOWN, f"{firing.labels['alertname']} fires. {error}")
 
@@ -71,24 +117,36 @@ class Delivery:
         return {describe_receiver(route) for _notifier, _labels, route in self._iter_open_routes(monitor, alert)}
 
     def list_heartbeat_receivers(self, dead: Optional[Server] = None) -> set[str]:
-        """Return the dead man's switches that get a heartbeat, also without one server."""
+        """Return the dead man's switches whose heartbeat arrives and is not refused, also without one server."""
         receivers = set()
         for monitor in self._stack.monitors:
             for alert in (one for rule, one in monitor.rulebook.list_active() if is_heartbeat(rule)):
                 for notifier, labels, route in self._iter_open_routes(monitor, alert["labels"]):
                     is_switch = route.receiver not in list_ordinary_receivers(notifier.config, labels)
-                    if is_switch and dead not in (monitor, notifier):
+                    if is_switch and dead not in (monitor, notifier) and self._is_sent(notifier, labels, route):
                         receivers.add(describe_receiver(route))
         return receivers
+
+    def _is_sent(self, notifier: Notifier, labels: Labels, route: Route) -> bool:
+        """Return whether Alertmanager has an alert, and its counters allow that the receiver accepts it."""
+        if notifier.counters:
+            counts = [notifier.counters.select(kind, [route.receiver]) for kind in route.integrations]
+            if all(one.failed_requests and not one.accepted for one in counts):
+                return False
+        return self._get_present(notifier).has_now(labels)
 
     def _iter_open_routes(self, monitor: Monitor, alert: Labels) -> Iterator[tuple[Notifier, Labels, Route]]:
         labels = relabel(monitor.config, alert)
         for notifier in monitor.notifiers:
-            if labels and not _find_obstacle(notifier, labels, notifier.alerts, self._now):
+            if not labels or _find_silence(notifier, labels, self._now):
+                continue
+            if not self._get_present(notifier).find_inhibition(labels, _ARRIVED):
                 routes = route_alert(notifier.config, labels)
                 yield from ((notifier, labels, route) for route in routes if route.integrations)
 
-    def _send(self, failure: Failure, firing: Firing, firings: Sequence[Firing]) -> Iterator[Outcome]:
+    def _send(
+        self, failure: Failure, firing: Firing, get_predicted: Callable[[Notifier], _Alerts]
+    ) -> Iterator[Outcome]:
         monitor = firing.monitor
         fires = f"{firing.labels['alertname']} fires, but"
         labels = relabel(monitor.config, firing.labels)
@@ -106,58 +164,69 @@ class Delivery:
             yield Outcome(NOBODY, f"{fires} there is no other Alertmanager and no heartbeat", fix)
         for notifier in monitor.notifiers:
             if notifier is not failure.dead:
-                others = [one for one in firings if one.labels != firing.labels and notifier in one.monitor.notifiers]
-                yield from self._notify(failure, firing, labels, notifier, others)
+                yield from self._notify(failure, firing, labels, notifier, get_predicted(notifier))
 
     def _notify(
-        self, failure: Failure, firing: Firing, labels: Labels, notifier: Notifier, others: Sequence[Firing]
+        self, failure: Failure, firing: Firing, labels: Labels, notifier: Notifier, predicted: _Alerts
     ) -> Iterator[Outcome]:
         name = labels.get("alertname", "")
-        for route in route_alert(notifier.config, labels):
+        present = self._get_present(notifier)
+        routes = route_alert(notifier.config, labels)
+        if not any(route.integrations for route in routes):
+            reason = f"{name} fires, but goes to the receiver {routes[0].receiver}, which notifies nobody"
+            yield Outcome(NOBODY, reason, find_route_fix(notifier.config, labels))
+        for route in (one for one in routes if one.integrations):
             delays = {**failure.delays, **firing.delays}
-            earlier = _relabel_all([one for one in others if one.earliest < firing.earliest])
-            pending = [one for one in self._iter_pending(notifier, sum(delays.values())) if one != labels]
-            joins_group = route.group in self._get_groups(notifier) | _list_groups(notifier, earlier + pending)
+            latest = sum(delays.values())
+            joins_group = present.has_group(route, labels, latest) or predicted.has_group(
+                route, labels, firing.earliest
+            )
             hold = max(route.group_interval, route.group_wait) if joins_group else route.group_wait
             delays["group_interval, because its group has another alert" if joins_group else "group_wait"] = hold
             informed = set(firing.monitor.notifiers) - {failure.dead}
             missing_peers = max(0, notifier.peers + 1 - len(informed))
             delays["Alertmanager's wait for its peers"] = _PEER_TIMEOUT * missing_peers
             sent_at = self._now + sum(delays.values())
-            sources = _relabel_all([one for one in others if one.earliest <= sum(firing.delays.values()) + hold])
+            obstacle = (
+                _find_silence(notifier, labels, sent_at)
+                or present.find_inhibition(labels, latest)
+                or predicted.find_inhibition(labels, sum(firing.delays.values()) + hold)
+            )
             muted_for = find_wait(notifier.config, route, sent_at)
             intervals = ", ".join(route.muted_during + route.active_during)
-            if not route.integrations:
-                reason = f"{name} fires, but goes to the receiver {route.receiver}, which notifies nobody"
-                yield Outcome(NOBODY, reason, f"Add a route for its labels: {_format_labels(labels)}.")
-            elif labels in notifier.alerts:
+            if present.has_now(labels):
                 yield Outcome(NOBODY, f"{name} fires already, so the failure adds no notification", f"Resolve {name}.")
-            elif obstacle := _find_obstacle(notifier, labels, notifier.alerts + pending + sources, sent_at):
+            elif obstacle:
                 yield obstacle
             elif muted_for is None:
                 reason = f"{name} fires, but the time interval {intervals} mutes its route"
                 yield Outcome(NOBODY, reason, "Give the alert a route without a time interval.")
-            elif doubt := self._find_doubt(firing, notifier, route, hold):
+            elif doubt := self._find_doubt(firing, notifier, hold):
                 yield Outcome(UNKNOWN, f"{name} fires, but {doubt}", _DOUBT_FIX)
             else:
                 if muted_for:
                     delays[f"the time interval {intervals}"] = muted_for + route.group_interval
-                yield _describe_arrival(name, route, delays, failure.deadline)
+                yield self._receive(notifier, route, _describe_arrival(name, route, delays, failure.deadline))
 
-    def _iter_pending(self, notifier: Notifier, seconds: float) -> Iterator[Labels]:
-        """Yield the alerts that are pending now, and that reach an Alertmanager within these seconds."""
+    def _receive(self, notifier: Notifier, route: Route, sent: Outcome) -> Outcome:
+        health, evidence = self._receivers.judge(notifier, route)
+        if health < Health.DOUBTFUL:
+            return sent._replace(receiver_evidence=evidence, is_receiver_proven=health is Health.PROVEN)
+        verdict, state = (NOBODY, "has refused everything") if health is Health.REFUSING else (UNKNOWN, "may be broken")
+        reason = f"an alert fires, but the receiver {describe_receiver(route)} {state}. {evidence}"
+        return Outcome(verdict, reason, _RECEIVER_FIX, sent.alert, sent.receiver, receiver_evidence=evidence)
+
+    def _iter_present(self, notifier: Notifier) -> Iterator[tuple[float, Labels]]:
+        """Yield the alerts that an Alertmanager has, and those that are pending now."""
+        yield from ((_ARRIVED, labels) for labels in notifier.alerts)
         for monitor in (one for one in self._stack.monitors if notifier in one.notifiers):
             for rule, alert in monitor.rulebook.list_active():
-                fires_at = parse_exact_time(alert.get("activeAt")) + rule.duration
-                is_due = alert.get("state") == "pending" and fires_at < self._now + seconds
-                if is_due and (labels := relabel(monitor.config, alert["labels"])):
-                    yield labels
+                if alert.get("state") == "pending" and (labels := relabel(monitor.config, alert["labels"])):
+                    yield parse_exact_time(alert.get("activeAt")) + rule.duration - self._now, labels
 
-    def _find_doubt(self, firing: Firing, notifier: Notifier, route: Route, hold: float) -> str:
-        if problem := self._check_link(firing.monitor, notifier):
+    def _find_doubt(self, firing: Firing, notifier: Notifier, hold: float) -> str:
+        if problem := self._get_link_problem(firing.monitor, notifier):
             return problem
-        if self._failing_integrations.issuperset(route.integrations):
-            return f"most notifications by {', '.join(route.integrations)} have failed in the last 15 minutes"
         if firing.lasts < hold:
             return "it may resolve before Alertmanager sends it"
         if not firing.is_scraped:
@@ -171,7 +240,7 @@ class Delivery:
             labels = relabel(monitor.config, alert["labels"])
             if not labels or alert.get("state") != "firing":
                 continue
-            if labels in notifier.alerts:
+            if self._get_present(notifier).has_now(labels):
                 return ""
             fired_at = parse_exact_time(alert.get("activeAt")) + rule.duration
             if max(fired_at, notifier.started_at) + _RESEND_SECONDS + 2 * rule.interval < self._now:
@@ -179,16 +248,14 @@ class Delivery:
         return problem
 
 
-def _relabel_all(firings: Sequence[Firing]) -> list[Labels]:
-    return [labels for firing in firings if (labels := relabel(firing.monitor.config, firing.labels))]
+def _index_firings(firings: Sequence[Firing], notifier: Notifier) -> _Alerts:
+    sent = [firing for firing in firings if notifier in firing.monitor.notifiers]
+    alerts = [(firing.earliest, relabel(firing.monitor.config, firing.labels)) for firing in sent]
+    return _Alerts(notifier, [(seconds, labels) for seconds, labels in alerts if labels])
 
 
-def _list_groups(notifier: Notifier, alerts: Sequence[Labels]) -> set[object]:
-    return {route.group for labels in alerts for route in route_alert(notifier.config, labels)}
-
-
-def _find_obstacle(notifier: Notifier, labels: Labels, sources: Sequence[Labels], moment: float) -> Optional[Outcome]:
-    """Return the silence or the inhibition that suppresses an alert at a Unix time."""
+def _find_silence(notifier: Notifier, labels: Labels, moment: float) -> Optional[Outcome]:
+    """Return the silence that suppresses an alert at a Unix time."""
     name = labels.get("alertname", "")
     for silence in notifier.silences:
         start, end = parse_exact_time(silence.get("startsAt")), parse_exact_time(silence.get("endsAt"))
@@ -196,15 +263,6 @@ def _find_obstacle(notifier: Notifier, labels: Labels, sources: Sequence[Labels]
         if has_begun and moment < end and matches(iter_silence_matchers(silence), labels):
             fix = f"Expire the silence {silence.get('id')} on {notifier.url}."
             return Outcome(NOBODY, f"{name} fires, but is silenced until {format_time(end)}", fix)
-    for number, rule in enumerate(notifier.config.get("inhibit_rules", []), 1):
-        source_side, target_side = list(iter_matchers(rule, "source_")), list(iter_matchers(rule, "target_"))
-        for source in sources if matches(target_side, labels) else ():
-            is_equal = all(source.get(label) == labels.get(label) for label in rule.get("equal", []))
-            # Alerts that match both sides do not inhibit each other.
-            is_mutual = matches(source_side, labels) and matches(target_side, source)
-            if is_equal and not is_mutual and matches(source_side, source):
-                fix = f"Narrow inhibit rule {number}. A label that both alerts lack counts as equal."
-                return Outcome(NOBODY, f"{name} fires, but {source.get('alertname')} inhibits it", fix)
     return None
 
 
@@ -221,7 +279,3 @@ def _describe_arrival(name: str, route: Route, delays: dict[str, float], deadlin
     parts = "; ".join(f"{part}: {format_bound(delays[part])}" for part in longest)
     fix = f"Shorten these delays to {format_bound(deadline)} in total: {parts}."
     return Outcome(LATE, reason, fix, name, route.receiver, seconds)
-
-
-def _format_labels(labels: Labels) -> str:
-    return ", ".join(f"{name}={value}" for name, value in sorted(labels.items()))

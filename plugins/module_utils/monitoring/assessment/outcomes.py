@@ -15,7 +15,12 @@ NOT_SCRAPED, NO_RULE = "it is not scraped", "no rule fires"
 
 
 class Outcome(NamedTuple):
-    """A verdict with its reason. If an alert arrives, `seconds` is an upper bound for the time from the failure."""
+    """A verdict with its reason. If an alert arrives, `seconds` is an upper bound for the time from the failure.
+
+    Attributes:
+        receiver_evidence: sentences on the receiver's past notifications.
+        is_receiver_proven: whether the newest evidence is a delivery to this very receiver.
+    """
 
     verdict: str
     reason: str
@@ -23,11 +28,13 @@ class Outcome(NamedTuple):
     alert: Optional[str] = None
     receiver: Optional[str] = None
     seconds: Optional[int] = None
+    receiver_evidence: str = ""
+    is_receiver_proven: bool = False
 
     @property
-    def rank(self) -> tuple[int, int]:
+    def rank(self) -> tuple[int, int, bool]:
         """Return a key that is lower for a better outcome."""
-        return VERDICTS.index(self.verdict), self.seconds or 0
+        return VERDICTS.index(self.verdict), self.seconds or 0, not self.is_receiver_proven
 
 
 def choose_best(outcomes: Iterable[Outcome]) -> Outcome:

@@ -41,7 +41,8 @@ def relabel(config: Mapping[str, Any], alert: Labels) -> Optional[Labels]:
         match = match_regex(pattern, text)
         is_equal = text == labels.get(target, "")
         drops = {"drop": bool(match), "keep": not match, "dropequal": is_equal, "keepequal": not is_equal}
-        names = {name: found for name in labels if (found := match_regex(pattern, name))}
+        candidates = labels if action.startswith("label") else ()
+        names = {name: found for name in candidates if (found := match_regex(pattern, name))}
         if action in drops:
             if drops[action]:
                 return None

@@ -6,18 +6,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, Optional
 
 from ...report.commands import format_playbooks
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
 from ...report.repeats import share_causes
 from .outcomes import LATE, NO_RULE, NOBODY, NOT_SCRAPED, PAGED, UNKNOWN
+from .unrouted import SETTING
 
 NAME = "monitoring-assessment"
 SCALE = Scale({PAGED: Level.GOOD, LATE: Level.DOUBTFUL, UNKNOWN: Level.DOUBTFUL, NOBODY: Level.BAD})
 _PREDICTION = "This is a prediction from the present rules, series and routes. To prove it, see docs/guides/drills.md."
 _HEADLINES = {
-    PAGED: "Each failure would page in time",
+    PAGED: "Each examined failure would page in time",
     LATE: "Some pages would be late",
     UNKNOWN: "Some pages cannot be predicted",
     NOBODY: "Some failures would page nobody",
@@ -28,31 +29,69 @@ Record = Mapping[str, Any]
 
 
 def build_report(
-    assessment: Record, warnings: Sequence[str] = (), inventory: Sequence[str] = (), namespace: str = ""
+    assessment: Record,
+    warnings: Sequence[str] = (),
+    inventory: Sequence[str] = (),
+    access: Optional[Mapping[str, str]] = None,
 ) -> Report:
-    """Return the report. Its commands use the `inventory` of this run, or its monitoring_kubernetes."""
-    verdicts = [row["verdict"] for row in assessment["rows"]]
+    """Return the report. Its commands use the `inventory` of this run, and the variables in `access`."""
+    access = access or {}
+    found = [row for row in assessment["rows"] if row.get("is_found", True)]
+    missing = [row for row in assessment["rows"] if not row.get("is_found", True)]
+    unproven = sorted({case["receiver"] for row in found for case in row["cases"] if _is_unproven(case)})
+    verdicts = [row["verdict"] for row in found]
     outcome = max(verdicts, key=SCALE.rank, default=UNKNOWN)
+    headline = Verdict(_HEADLINES[outcome] if found else "No system was examined", SCALE.levels[outcome])
+    if unproven and outcome == PAGED:
+        headline = Verdict(f"{headline.text}, if the unproven receivers work", Level.DOUBTFUL)
     summary = SCALE.summarize(verdicts)
+    if unproven:
+        summary += f"; unproven: {_name_some(unproven)}"
+    if missing:
+        summary += f"; not found: {len(missing)}"
     if assessment["skipped"]:
         summary += f"; skipped: {', '.join(assessment['skipped'])}"
-    rows = [shown for row in assessment["rows"] for shown in _iter_rows(row)]
+    rows = [shown for row in found for shown in _iter_rows(row)]
     standing = [Notice(_describe_standing(alert)) for alert in assessment["standing"]]
     next_steps = [Fix(_PREDICTION)]
     if any("deploy_monitoring" in row.fix.advice for row in rows):
-        next_steps.insert(0, _build_deployment(inventory, namespace))
+        next_steps.insert(0, _build_deployment(inventory, access.get("monitoring_kubernetes", "")))
+    if unproven:
+        next_steps.insert(0, _build_test(unproven, inventory, access))
     report = Report(
         title="Would we be paged?",
-        headline=Verdict(_HEADLINES[outcome], SCALE.levels[outcome]),
+        headline=headline,
         summary=summary,
         scope=[_describe_scope(assessment)],
         attention=[Notice(text) for text in (*warnings, *assessment["notes"])],
-        sections=[Section("Failures", SCALE.sort(rows)), Section("Alerts without any of these failures", (), standing)],
+        sections=[
+            Section("Failures", SCALE.sort(rows), _describe_missing(missing)),
+            Section("Alerts without any of these failures", (), standing),
+        ],
         next_steps=next_steps,
         scale=SCALE,
-        outcome=outcome,
+        # A gate in CI must notice a deleted scrape job.
+        outcome=max(outcome, UNKNOWN, key=SCALE.rank) if missing else outcome,
+        obstacle="A row that was not found counts as unknown, unless monitoring_assess_skip has it." if missing else "",
     )
     return share_causes(report)
+
+
+def _is_unproven(case: Record) -> bool:
+    return bool(case.get("receiver")) and not case.get("is_receiver_proven")
+
+
+def _describe_missing(rows: Sequence[Record]) -> list[Notice]:
+    names = ", ".join(row["id"] for row in rows)
+    text = f"Not found, so not examined: {names}. If you have such a system, the JSON has the fix for its row."
+    return [Notice(text)] if rows else []
+
+
+def _build_test(receivers: Sequence[str], inventory: Sequence[str], access: Mapping[str, str]) -> Fix:
+    variables = {**access, "alert_delivery_receivers": ",".join(receivers)}
+    login = " It needs monitoring_password too." if "monitoring_username" in access else ""
+    advice = f"Prove the unproven receivers with a test alert. The playbook asks before it pages.{login}"
+    return Fix(advice, format_playbooks("test_alert_delivery", inventory=inventory, **variables))
 
 
 def _build_deployment(inventory: Sequence[str], namespace: str) -> Fix:
@@ -78,13 +117,22 @@ def _iter_rows(row: Record) -> Iterator[Row]:
     for cases in gaps.values() or [row["cases"]]:
         worst = cases[0]
         reason = worst["reason"]
-        subjects = f"{len(cases)} of {total} simulated cases: {_name_some([case['subject'] for case in cases])}"
+        targets = list(dict.fromkeys(name for case in cases for name in case.get("targets") or [case["subject"]]))
+        subjects = f"{len(targets)} target{'' if len(targets) == 1 else 's'}: {_name_some(targets)}"
         evidence, aside = Evidence(reason, "" if gaps else subjects), ""
         if reason in (NOT_SCRAPED, NO_RULE):
             # These words are about another system in each row, so they are not a shared cause.
             evidence, aside = Evidence(""), reason
         details = [f"Affects {subjects}."] if len(cases) < total else []
-        yield Row(row["title"], SCALE.get(worst["verdict"]), evidence, Fix(worst["fix"]), aside, details)
+        if worst["verdict"] in (PAGED, LATE):
+            aside = "receiver unproven" if any(map(_is_unproven, cases)) else ""
+            known = [case for case in cases if case.get("receiver_evidence")]
+            details += sorted({f"Receiver {case['receiver']}: {case['receiver_evidence']}" for case in known})
+        # A setting gets its own line, so that it can be pasted.
+        advice, name, value = worst["fix"].partition(SETTING)
+        fix = Fix(advice.strip(), name + value)
+        members = targets if len(targets) > _MAX_NAMES else ()
+        yield Row(row["title"], SCALE.get(worst["verdict"]), evidence, fix, aside, details, members=members)
 
 
 def _describe_scope(assessment: Record) -> str:

@@ -18,6 +18,8 @@ from ...base.errors import AlertingError
 from ...base.times import parse_exact_time
 from ...base.untrusted import DataError, load_json
 from ...net.http_api import Connect
+from ...net.kubernetes_objects import get_field
+from ..alertmanager.counters import Counters, read_counters
 from ..alertmanager.routing import select_routing, select_sections
 from ..pods.servers import Servers
 from ..prometheus.api import Http, Prometheus, Response, Target
@@ -33,7 +35,13 @@ _SETTLE_SECONDS = 20
 """Maximum time after a reload to wait for the first scrapes and evaluations."""
 _STARTUP_SECONDS = 5
 """Maximum difference between the start of a process, and the start time in its API."""
+_SERVER_PATHS = ("/api/v1/status/runtimeinfo", "/api/v1/status/config", "/api/v1/alertmanagers")
+_ONLY_PROMETHEUS = (
+    "The assessment needs the API of a Prometheus server. Thanos Query, VictoriaMetrics and Amazon Managed Service "
+    "for Prometheus have only a part of it. Set monitoring_prometheus to a Prometheus that evaluates the rules."
+)
 _STATUS = {"uptime": str, "config": {"original": str}, "cluster": {"peers": list}}
+_ALERT = {"labels": {str: str}, "receivers": [{"name": str}], "status": {"state": str}}
 _SILENCE = {"id": str, "status": dict, "startsAt": str, "endsAt": str, "matchers": [{"name": str, "value": str}]}
 
 
@@ -64,7 +72,12 @@ class Access:
 
 @dataclass(eq=False)
 class Notifier:
-    """An Alertmanager. `config` is the parsed `config_text`, and `peers` counts the other members of its cluster."""
+    """An Alertmanager. `config` is the parsed `config_text`, and `peers` counts the other members of its cluster.
+
+    Attributes:
+        busy_receivers: the receivers of the alerts that fire now, and are not suppressed.
+        counters: None if /metrics cannot be read.
+    """
 
     url: str
     started_at: float
@@ -72,6 +85,9 @@ class Notifier:
     peers: int
     silences: list[Mapping[str, Any]]
     alerts: list[Labels]
+    expired_silences: list[Mapping[str, Any]] = field(default_factory=list)
+    busy_receivers: set[str] = field(default_factory=set)
+    counters: Optional[Counters] = None
     config: Mapping[str, Any] = field(default_factory=dict)
 
 
@@ -123,6 +139,7 @@ class Stack:
     def __init__(self, access: Access) -> None:
         self._access = access
         self.pods = access.pods
+        self.context = access.context
         self._errors: dict[str, AlertingError] = {}
         self.monitors: list[Monitor] = []
         self.notifiers: list[Notifier] = []
@@ -149,6 +166,7 @@ class Stack:
                 found[url] = self._add_notifier(url)
             except AlertingError as error:
                 errors[url] = str(error)
+        errors = {url: error for url, error in errors.items() if not self._is_deleted_pod(url, len(found))}
         replacements = [notifier for notifier in given if notifier not in found.values()]
         found.update(zip(errors, replacements))
         monitor.notifiers = list(found.values())
@@ -157,6 +175,15 @@ class Stack:
             connect = self._access.get_connect(url)
             problem = find_link_problem(url, monitor.config_text, notifier.url, self._access.context, connect)
             monitor.link_problems[notifier] = problem
+
+    def _is_deleted_pod(self, url: str, working: int) -> bool:
+        """Return whether an address is left over. Prometheus lists a deleted pod until its discovery catches up."""
+        if not self.pods or not working:
+            return False
+        spec = self.pods.resource["spec"]
+        services = get_field(spec, "alerting", "alertmanagers") or ()
+        knows_all_pods = len(services) == 1 and not spec.get("additionalAlertManagerConfigs")
+        return knows_all_pods and urlsplit(url).hostname not in [pod.address for pod in self.pods.alertmanagers]
 
     def _identify(
         self, monitor: Monitor, kind: str, add: Callable[[str], Server], known: Sequence[Server]
@@ -193,10 +220,13 @@ class Stack:
             except AlertingError as error:
                 self._errors[url] = error
                 raise
+            if path in _SERVER_PATHS and status in (400, 404, 405, 501):
+                raise AlertingError(f"{http.url}{path} returned HTTP {status}. Check the address. {_ONLY_PROMETHEUS}")
             if status in (401, 403):
+                limit = f" {_ONLY_PROMETHEUS}" if ".amazonaws.com" in url else ""
                 raise AlertingError(
                     f"{http.url} returned HTTP {status}. Check monitoring_username and monitoring_password, and that "
-                    f"monitoring_{name.lower()} lists this address."
+                    f"monitoring_{name.lower()} lists this address.{limit}"
                 )
             return status, body
 
@@ -211,8 +241,8 @@ class Stack:
         started_at = parse_exact_time(runtime.get("startTime"))
         if known := next((one for one in self.monitors if one.started_at == started_at), None):
             return known
-        rulebook, targets = _read_when_settled(api, parse_exact_time(runtime.get("lastConfigTime")))
         config = api.get_config_text()
+        rulebook, targets = _read_when_settled(api, parse_exact_time(runtime.get("lastConfigTime")))
         monitor = Monitor(
             url,
             started_at,
@@ -226,8 +256,8 @@ class Stack:
         self.monitors.append(monitor)
         return monitor
 
-    def _add_notifier(self, url: str) -> Notifier:
-        send, url = self._connect(url, "Alertmanager")
+    def _add_notifier(self, address: str) -> Notifier:
+        send, url = self._connect(address, "Alertmanager")
 
         def get(name: str, schema: Any) -> Any:
             code, body = send("GET", f"/api/v2/{name}")
@@ -241,20 +271,29 @@ class Stack:
         if known := next((one for one in self.notifiers if one.started_at == started_at), None):
             return known
         members = (status.get("cluster") or {}).get("peers") or []
+        silences, alerts = get("silences", [_SILENCE]), get("alerts", [_ALERT])
+        active = _select_states(alerts, "active")
         notifier = Notifier(
             url,
             started_at,
             select_routing((status.get("config") or {}).get("original") or ""),
             peers=max(0, len(members) - 1),
-            silences=[
-                one
-                for one in get("silences", [_SILENCE])
-                if (one.get("status") or {}).get("state") in ("active", "pending")
-            ],
-            alerts=[alert.get("labels") or {} for alert in get("alerts", [{"labels": {str: str}}])],
+            silences=_select_states(silences, "active", "pending"),
+            alerts=[alert.get("labels") or {} for alert in alerts],
+            expired_silences=_select_states(silences, "expired"),
+            busy_receivers={one.get("name") for alert in active for one in alert.get("receivers") or []},
         )
+        try:
+            notifier.counters = read_counters(send, url)
+        except AlertingError:
+            # A proxy may pass only the API, which stays usable.
+            self._errors.pop(address, None)
         self.notifiers.append(notifier)
         return notifier
+
+
+def _select_states(items: Sequence[Mapping[str, Any]], *states: str) -> list[Mapping[str, Any]]:
+    return [item for item in items if (item.get("status") or {}).get("state") in states]
 
 
 def _read_when_settled(api: Prometheus, loaded_at: float) -> tuple[Rulebook, list[Target]]:

@@ -1,0 +1,126 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide what is known of a receiver. The newest evidence wins.
+
+The counts come from each Alertmanager. Their order comes from the receipt of a delivery test, or from a Prometheus
+that scrapes them.
+"""
+
+from __future__ import annotations
+
+import math
+from enum import IntEnum, auto
+from functools import cache
+from typing import NamedTuple, Optional
+
+from ...base.times import format_time
+from ..alertmanager.counters import NAMES, Counters, Counts
+from ..alertmanager.receipts import RETENTION_SECONDS, build_receipt, find_receipt
+from ..alertmanager.routing import Route, shares_type
+from ..prometheus.matchers import Matcher, format_selector, require
+from .stack import Notifier, Stack
+
+_RETRY_SECONDS = 120
+"""Alertmanager repeats a failed request within this time."""
+
+
+class Health(IntEnum):
+    """The state of a receiver, from the best to the worst."""
+
+    PROVEN = auto()
+    UNPROVEN = auto()
+    """Notifications of its type succeed, but they may be those of other receivers."""
+    UNTRIED = auto()
+    DOUBTFUL = auto()
+    REFUSING = auto()
+    """No request has ever succeeded, and Alertmanager keeps trying with an alert that fires now."""
+
+
+class Finding(NamedTuple):
+    """A state, and the sentences that support it."""
+
+    health: Health
+    evidence: str
+
+
+class Receivers:
+    """The receivers of a stack at the Unix time `now`. Raises AlertingError."""
+
+    def __init__(self, stack: Stack, now: float) -> None:
+        self._stack = stack
+        self._now = now
+        self._get_finding = cache(self._judge_counts)
+
+    def judge(self, notifier: Notifier, route: Route) -> Finding:
+        """Return the state of the best integration, with the evidence on all of them."""
+        findings = [self._judge_type(notifier, route.receiver, kind) for kind in route.integrations]
+        return Finding(min(findings).health, " ".join(finding.evidence for finding in findings))
+
+    def _judge_type(self, notifier: Notifier, receiver: str, kind: str) -> Finding:
+        own = self._get_finding(notifier, receiver, kind)
+        if own.health is not Health.UNTRIED:
+            return own
+        # The passive peer of a cluster sends nothing.
+        peers = [one for one in self._stack.notifiers if one.config_text == notifier.config_text]
+        findings = [self._get_finding(peer, receiver, kind) for peer in peers]
+        best = min((one for one in findings if one.health is not Health.UNTRIED), default=own)
+        return best._replace(health=min(best.health, Health.DOUBTFUL))
+
+    def _judge_counts(self, notifier: Notifier, receiver: str, kind: str) -> Finding:
+        counters = notifier.counters or self._read_earlier(notifier, 1)
+        if not counters:
+            return Finding(Health.UNTRIED, f"The counters at {notifier.url}/metrics cannot be read.")
+        counts = counters.select(kind, [receiver])
+        receipt = build_receipt(receiver, kind, notifier.started_at, counts.failed_requests)
+        if tested_at := find_receipt(notifier.expired_silences, receipt):
+            return Finding(Health.PROVEN, f"Its {kind} passed a delivery test at {format_time(tested_at)}.")
+        if not counts.started:
+            return Finding(Health.UNTRIED, f"{notifier.url} has sent it nothing by {kind} since its start.")
+        is_shared = not counters.has_receiver_names and shares_type(notifier.config, receiver, kind)
+        evidence = (
+            f"Requests by {kind} from {notifier.url}: {counts.accepted} accepted, {counts.failed_requests} failed."
+        )
+        if is_shared:
+            evidence += f" All receivers of the type {kind} share these counts."
+        if not counts.accepted and not counts.failed_requests:
+            return Finding(Health.DOUBTFUL, f"{evidence} Notifications without a response: {counts.started}.")
+        if not counts.accepted:
+            is_certain = receiver in notifier.busy_receivers and not is_shared
+            return Finding(Health.REFUSING if is_certain else Health.DOUBTFUL, evidence)
+        if not self._has_recovered(notifier, receiver, kind, counts, is_shared=is_shared):
+            return Finding(Health.DOUBTFUL, f"{evidence} No delivery to it is known after the last failure.")
+        return Finding(Health.UNPROVEN if is_shared else Health.PROVEN, evidence)
+
+    def _has_recovered(self, notifier: Notifier, receiver: str, kind: str, counts: Counts, *, is_shared: bool) -> bool:
+        """Return whether newer evidence outweighs all failures."""
+        if not counts.failed_requests or counts.accepted == counts.started:
+            return True
+        # Bisect the age of the last failure. A gap in the samples can only make it look newer.
+        quiet_for, limit = 0, math.ceil(self._now - notifier.started_at)
+        accepted_since = 0
+        while limit - quiet_for > 1:
+            age = (quiet_for + limit) // 2
+            counters = self._read_earlier(notifier, age)
+            earlier = counters.select(kind, [receiver]) if counters else None
+            if earlier and earlier.failed_requests == counts.failed_requests:
+                quiet_for, accepted_since = age, counts.accepted - earlier.accepted
+            else:
+                limit = age
+        if not counts.failed and quiet_for > _RETRY_SECONDS:
+            return True
+        # The successes of a heartbeat say nothing about a pager. A shared failure counts as long as a receipt does.
+        return accepted_since > 0 and (not is_shared or quiet_for > RETENTION_SECONDS)
+
+    def _read_earlier(self, notifier: Notifier, age: int) -> Optional[Counters]:
+        """Return the counters of `age` seconds ago, if a Prometheus has them."""
+        for (monitor, target), server in self._stack.identities.items():
+            if server is notifier:
+                matchers = [
+                    Matcher("__name__", "=~", NAMES),
+                    *require({"job": target.job, "instance": target.instance}),
+                ]
+                samples = monitor.api.query(f"{format_selector(matchers)} offset {age}s")
+                if samples and all(math.isfinite(sample.value) for sample in samples):
+                    return Counters(samples)
+        return None
