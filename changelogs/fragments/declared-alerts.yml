@@ -6,3 +6,4 @@ minor_changes:
 bugfixes:
   - deploy_monitoring - a fresh certificate with a short lifetime no longer pages during the deployment on an existing Prometheus.
   - deploy_monitoring - a suspended or deleted CronJob no longer waits ten minutes for its alert if Prometheus also monitors backups on hosts.
+  - deploy_monitoring - on Kubernetes, calls a workload watched only with current series and a receiver, and keeps the heartbeat's step until Alertmanager has delivered one.

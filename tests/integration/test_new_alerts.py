@@ -18,13 +18,19 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import (
     load_declarations,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.receivers import Health
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import Access, Stack
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.choice import Choice, Wishes
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.evidence import Evidence
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.record import Record
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.workloads import Workload
+from lab.alertmanager import Alertmanager
 from lab.exporter import Exporter
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
+from lab.receiver import Receiver
+from lab.watched import write_rules
+from unit.closed_port import CLOSED
 
 from .test_monitoring_existing import SOURCE, STANDARD, plan
 
@@ -139,3 +145,30 @@ def test_the_form_for_pods_is_evaluated(estate):
     assert choice.make_plan(Record("a"), None, [], warnings.append)["unfit"].keys() == {WARNING, CRITICAL}
     assert list_announced(warnings) == {"VaultDown", "VaultSnapshotStale"}
     assert [pod for pod in workloads[0].pods if pod in str(warnings)] == ["vault-1"]
+
+
+@pytest.mark.parametrize("health", [Health.PROVEN, Health.REFUSING])
+def test_the_heartbeat_is_judged_by_the_requests_of_alertmanager(tmp_path, health):
+    with ExitStack() as servers:
+        url = f"{servers.enter_context(Receiver()).http}/ping" if health is Health.PROVEN else f"http://{CLOSED}"
+        route = {"matchers": ["alertname=Watchdog"], "receiver": "switch", "group_wait": "0s"}
+        receivers = [{"name": "null"}, {"name": "switch", "webhook_configs": [{"url": url}]}]
+        routing = {"route": {"receiver": "null", "routes": [route]}, "receivers": receivers}
+        alertmanager, prometheus = Alertmanager(tmp_path / "am", "", routing), Prometheus(tmp_path / "prometheus")
+        # An alert that fires before Prometheus has discovered Alertmanager is repeated only after a minute.
+        rule = {"alert": "Watchdog", "expr": "group(prometheus_notifications_alertmanagers_discovered > 0)"}
+        file = write_rules(tmp_path / "rules.yml", [{"name": "a", "interval": "1s", "rules": [rule]}])
+        prometheus.configure(
+            {"a": [f"127.0.0.1:{prometheus.port}"]}, [file], [alertmanager.address], scrape_interval="1s"
+        )
+        for one in (alertmanager, prometheus):
+            servers.callback(one.kill)
+            one.start()
+
+        def is_judged():
+            evidence = Evidence(read_stack(prometheus), time.time())
+            assert evidence.judge_alert({"alertname": "VaultDown"}) is None
+            finding = evidence.judge_heartbeat()
+            return finding and finding.health is health
+
+        wait_for("the first request is counted", is_judged, 90)

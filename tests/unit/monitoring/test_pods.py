@@ -17,6 +17,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     parse_config,
     route_alert,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.receivers import (
+    Finding,
+    Health,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods import (
     objects,
     scraping,
@@ -57,6 +61,12 @@ receivers:
 - {name: pager, pagerduty_configs: [hidden]}
 - {name: shop/team/hook, webhook_configs: [hidden]}
 """
+
+
+def describe(watch, jobs=(), components=("vault",), alert="VaultDown", health=Health.PROVEN):
+    evidence = Mock(judge_alert=lambda _labels: health and Finding(health, ""))
+    plan = {"components": components, "jobs": {"vault": jobs}}
+    return next(watch.iter_lines(plan, [{"alert": alert, "labels": {}}], evidence))
 
 
 def make_vault(**fields):
@@ -105,7 +115,7 @@ def test_a_lost_kube_state_metrics_is_left_to_do():
     watch, monitor = Watch([Found(make_vault(has_state=True))], Record("stack"), []), make_monitor(OWN_JOB, [])
     monitor.api.query.return_value = []
     watch.observe(monitor)
-    assert "NOT WATCHED" in next(watch.iter_lines({"components": ["vault"], "jobs": {}}, ["VaultDown"]))
+    assert "NOT WATCHED" in describe(watch)
     assert "kube-state-metrics" in " ".join(watch.iter_todo(monitor, []))
 
 
@@ -114,8 +124,8 @@ def test_a_recorded_job_that_fails_now_is_left_to_do(found):
     watch = Watch(found, Record("stack", [make_vault(job="theirs")]), [])
     monitor = make_monitor("theirs", ["403 Forbidden"] * 3)
     watch.observe(monitor)
-    [line] = watch.iter_lines({"components": ["vault"], "jobs": {"vault": ["theirs"]}}, ["VaultDown"])
-    assert "theirs (FAILING)" in line
+    assert "the job theirs" not in describe(watch, ["theirs"])
+    assert ("watched" in describe(watch, ["theirs"])) == bool(found)
     assert "v/vault" in " ".join(watch.iter_todo(monitor, []))
 
 
@@ -179,7 +189,7 @@ def test_the_new_routes_are_fast_for_our_alerts_and_keep_every_receiver():
 
 def test_a_critical_alert_without_a_receiver_is_named():
     config = parse_config("{route: {receiver: 'null'}, receivers: [{name: 'null'}]}")
-    assert Routes(config, [{"alertname": "VaultDown", "severity": "critical"}]).unrouted == {"VaultDown"}
+    assert Routes(config, [{"alertname": "VaultDown", "severity": "critical"}]).unrouted.keys() == {"VaultDown"}
 
 
 def make_prometheus(**spec):
@@ -234,34 +244,53 @@ def test_an_address_in_the_cluster_is_not_tried_from_the_controller(monkeypatch,
 
 
 @pytest.mark.parametrize(
-    ("components", "jobs", "alerts", "is_watched"),
+    ("change", "is_watched"),
     [
-        (["vault"], [OWN_JOB], ["VaultDown"], True),
-        ([], [OWN_JOB], [], False),
-        (["vault"], ["a"], ["VaultDown"], False),
-        (["vault"], [OWN_JOB], ["VaultSealed"], False),
+        ({}, True),
+        ({"components": []}, False),
+        ({"jobs": ["a"]}, False),
+        ({"alert": "VaultSealed"}, False),
+        ({"error": "403 Forbidden"}, False),
+        ({"health": None}, False),
+        ({"health": Health.DOUBTFUL}, False),
+        ({"health": Health.UNTRIED}, True),
     ],
 )
-def test_a_workload_that_the_variables_exclude_is_not_called_watched(components, jobs, alerts, is_watched):
+def test_a_watched_workload_has_a_scrape_an_alert_and_a_receiver(change, is_watched):
+    options = {"jobs": [OWN_JOB], **change}
     watch = Watch([Found(make_vault(job=OWN_JOB))], Record("stack"), [])
-    [line] = watch.iter_lines({"components": components, "jobs": {"vault": jobs}}, alerts)
-    assert ("NOT WATCHED" not in line) == is_watched
+    monitor = make_monitor(OWN_JOB, [options.pop("error", "")])
+    monitor.api.query.return_value = []
+    watch.observe(monitor)
+    assert ("NOT WATCHED" not in describe(watch, **options)) == is_watched
 
 
-def plan_values(monkeypatch, routing):
-    monkeypatch.setattr(stack_values, "Delivery", Mock())
+def plan_values(routing, health=Health.PROVEN, alerts=()):
     pods = [Mock(owner=make_prometheus())] * 3
     monitor = Mock(config={}, targets={}, unread_notifiers=[], notifiers=[Mock(config=parse_config(routing))])
     monitor.api.find_instances.return_value = set()
     found = Mock(prometheus=pods, alertmanagers=pods, list_rejections=list, kubectl=Mock(namespace="m"))
-    return stack_values.StackValues(found, Mock(monitors=[monitor]), [], [])
+    return stack_values.StackValues(found, Mock(monitors=[monitor]), alerts, [], Finding(health, "3 failed"))
 
 
-def test_later_values_do_not_undo_the_earlier_ones(monkeypatch):
-    assert plan_values(monkeypatch, ROUTING).values["prometheus"] == {"prometheusSpec": {"replicas": 3}}
+@pytest.mark.parametrize("health", [Health.UNTRIED, Health.DOUBTFUL, Health.REFUSING])
+def test_a_route_alone_does_not_close_the_step_of_the_heartbeat(health):
+    [step] = plan_values(ROUTING, health).todo
+    assert "3 failed" in step
+
+
+def test_the_step_for_unrouted_alerts_has_the_setting():
+    routing = ROUTING.replace("receiver: chat", 'receiver: "null"').replace("critical", "page")
+    alert = {"alert": "VaultDown", "labels": {"severity": "critical", "component": "vault"}}
+    [step] = plan_values(routing, alerts=[alert]).todo
+    assert "monitoring_rules_labels" in step
+
+
+def test_later_values_do_not_undo_the_earlier_ones():
+    assert plan_values(ROUTING).values["prometheus"] == {"prometheusSpec": {"replicas": 3}}
 
 
 @pytest.mark.parametrize(("timing", "steps"), [("", 1), ("repeat_interval: 1m, group_interval: 30s,", 0)])
-def test_a_heartbeat_that_inherits_hours_is_left_to_do(monkeypatch, timing, steps):
+def test_a_heartbeat_that_inherits_hours_is_left_to_do(timing, steps):
     routing = ROUTING.replace('{receiver: "null",', f"{{receiver: shop/team/hook, {timing}", 1)
-    assert len(plan_values(monkeypatch, routing).todo) == steps
+    assert len(plan_values(routing).todo) == steps

@@ -27,7 +27,7 @@ def worst_case_seconds(rule: Mapping[str, Any]) -> int:
     """
     window = max(map(parse_duration, re.findall(r"\brate\([^\[(]*\[(\w+)\]", rule["expr"])), default=0)
     pending = math.ceil(parse_duration(rule.get("for", "0s")) / EVALUATION_INTERVAL) * EVALUATION_INTERVAL
-    detection = math.ceil(window) + find_declaration("alert", rule["alert"]).get("detection_seconds", 0)
+    detection: int = math.ceil(window) + find_declaration("alert", rule["alert"]).get("detection_seconds", 0)
     return SCRAPE_INTERVAL + SCRAPE_TIMEOUT + detection + EVALUATION_INTERVAL + pending + GROUP_WAIT
 
 

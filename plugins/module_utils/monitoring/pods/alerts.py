@@ -34,12 +34,12 @@ def _select_cronjob(backup: Workload) -> str:
 def _list_cases(record: Record) -> dict[str, list[Labels]]:
     """Return the cases of a declaration's `pods`, with one set of variables for each time that the case applies."""
     workloads = [one for one in reversed(record.workloads) if one.has_state]
-    vaults = [
+    vaults: list[Labels] = [
         {"pods": f'{{namespace="{one.namespace}", pod=~"{one.name}-[0-9]+"}}', "ready": select_state(one)}
         for one in workloads
         if one.kind == VAULT
     ]
-    cronjobs = [
+    cronjobs: list[Labels] = [
         {"cronjob": _select_cronjob(one), "threshold": f"({one.max_age} * 1)"}
         for one in workloads
         if one.kind == BACKUP

@@ -16,10 +16,13 @@ from ...base.errors import AlertingError
 from ...base.text_files import select_certificates
 from ...net.kubernetes_objects import Object, get_field
 from ..alertmanager.routing import parse_config
+from ..alerts.rendering import Plan
+from ..assessment.receivers import Finding
 from ..assessment.rulebook import Rulebook
 from ..assessment.stack import Access, Monitor, Server, Stack
 from . import scraping
 from .choice import Choice, Wishes, list_alerts
+from .evidence import Evidence
 from .objects import RULES, Objects
 from .record import ANNOTATION, Record, read_record
 from .servers import Servers
@@ -88,7 +91,7 @@ class Deployment:
         scraped = self._watch.list_to_scrape(self._monitor)
         scrapes = self._build_scrapes(scraped)
         # This also checks the variables before anything changes.
-        rules = self._build_rules()
+        plan, rules = self._build_rules()
         self._request.say(f"Found: {', '.join(map(str, self._watch.workloads)) or 'no Vault and no Fluent Bit'}.")
         new_scrapes = objects.select_changed(scrapes)
         obsolete = objects.list_obsolete([*scrapes, rules])
@@ -98,7 +101,7 @@ class Deployment:
             objects.apply(new_scrapes)
             self._wait_for_scrapes(scraped)
             self._observe()
-            rules = self._build_rules()
+            plan, rules = self._build_rules()
         self._request.write(self._request.manifest, [*scrapes, rules], 0o644)
         if outcome.is_pending:
             outcome.todo.append(f"Apply {self._request.manifest}, or set monitoring_rules_kubernetes_apply=true.")
@@ -107,10 +110,17 @@ class Deployment:
             objects.apply(objects.select_changed([rules]))
             self._wait_for_rules(rules)
             objects.delete(obsolete)
+            if has_changes:
+                self._read_stack()
+        evidence = Evidence(self._stack, time.time())
+        outcome.lines = [f"components: {', '.join(['prometheus', *plan['components']])}"]
+        outcome.lines += self._watch.iter_lines(plan, list_alerts(rules), evidence)
+        if switch := evidence.judge_heartbeat():
+            outcome.lines.append(f"the heartbeat: {switch.evidence}")
         is_untried = outcome.is_pending and new_scrapes
         outcome.todo += self._watch.iter_todo(self._monitor, [] if is_untried else scraped)
         self._write_vault_values()
-        self._write_stack_values(rules)
+        self._write_stack_values(rules, switch)
         return outcome
 
     @property
@@ -118,11 +128,14 @@ class Deployment:
         return self._stack.monitors[0]
 
     def _observe(self) -> None:
+        self._read_stack()
+        self._watch.observe(self._monitor)
+
+    def _read_stack(self) -> None:
         self._stack = Stack(self._request.access)
         servers: list[Server] = [*self._stack.monitors, *self._stack.notifiers]
         for server in servers:
             server.config = parse_config(server.config_text)
-        self._watch.observe(self._monitor)
 
     def _build_scrapes(self, workloads: Sequence[Workload]) -> list[Object]:
         request, objects = self._request, self._objects
@@ -142,7 +155,7 @@ class Deployment:
             scrapes.append(objects.build("PodMonitor", scraping.name_monitor(one), spec=spec))
         return scrapes
 
-    def _build_rules(self) -> Object:
+    def _build_rules(self) -> tuple[Plan, Object]:
         request, record = self._request, Record(self._servers.name, self._watch.workloads)
         choice = Choice(self._servers, self._monitor, request.wishes, record)
         plan = choice.make_plan(self._earlier, self._installed, self._watch.ignored, request.warn)
@@ -152,9 +165,7 @@ class Deployment:
         groups[0]["rules"].append({"record": _REVISION, "expr": "vector(1)", "labels": {"revision": revision}})
         rules = self._objects.build("PrometheusRule", RULES, spec={"groups": groups})
         rules["metadata"]["annotations"] = {ANNOTATION: record.format()}
-        self._outcome.lines = [f"components: {', '.join(['prometheus', *plan['components']])}"]
-        self._outcome.lines += self._watch.iter_lines(plan, [rule["alert"] for rule in list_alerts(rules)])
-        return rules
+        return plan, rules
 
     def _wait_for_scrapes(self, workloads: Sequence[Workload]) -> None:
         """Wait for each replica, or one of them would report a missing job. `Watch` explains a failure."""
@@ -214,11 +225,11 @@ class Deployment:
                 "with any secret in it."
             )
 
-    def _write_stack_values(self, rules: Object) -> None:
+    def _write_stack_values(self, rules: Object, switch: Finding | None) -> None:
         """A file that is no longer needed stays, because the operator may pass it to Helm."""
         request, todo = self._request, self._outcome.todo
         namespaces = {one.namespace for one in self._watch.workloads}
-        stack = StackValues(self._servers, self._stack, list_alerts(rules), namespaces)
+        stack = StackValues(self._servers, self._stack, list_alerts(rules), namespaces, switch)
         todo += stack.todo
         for warning in stack.warnings:
             request.warn(warning)

@@ -30,21 +30,21 @@ class Routes:
     """The ways of some alerts through an Alertmanager's parsed configuration. Raises AlertingError.
 
     Attributes:
-        unrouted: the names of the critical alerts that can reach nobody.
+        unrouted: the labels of each critical alert that can reach nobody, by name.
         slow: the receivers whose routes hold an alert for too long.
         lone: a receiver whose failure is reported only to itself, or "".
     """
 
     def __init__(self, config: Mapping[str, Any], alerts: Iterable[Labels]) -> None:
         self._config = config
-        self.unrouted: set[str] = set()
+        self.unrouted: dict[str, Labels] = {}
         self.slow: set[str] = set()
         self.lone = ""
         self._held: dict[tuple[int, ...], list[Labels]] = {}
         for labels in alerts:
             routes = [route for route in route_alert(config, labels) if route.integrations]
             if not routes and labels.get("severity") == "critical":
-                self.unrouted.add(labels["alertname"])
+                self.unrouted[labels["alertname"]] = labels
             ways = sum(len(route.integrations) for route in routes)
             if labels["alertname"] == "AlertmanagerDeliveryFailing" and ways == 1:
                 self.lone = routes[0].receiver
@@ -53,7 +53,7 @@ class Routes:
                     self.slow.add(route.receiver)
                     self._held.setdefault(route.group[0], []).append(labels)
 
-    def list_missing_tests(self) -> list[Object]:
+    def _list_missing_tests(self) -> list[Object]:
         """Return the routes that test_alert_delivery lacks."""
         root = self._config["route"]
         receivers = [one for one in self._config["receivers"] if not is_from_resource(one["name"])]
@@ -62,7 +62,7 @@ class Routes:
 
     def build_list(self) -> list[Object]:
         """Return all routes below the root, because Helm replaces a list."""
-        return [*self.list_missing_tests(), *self._copy(self._config["route"], ()).get("routes", ())]
+        return [*self._list_missing_tests(), *self._copy(self._config["route"], ()).get("routes", ())]
 
     def _copy(self, route: Mapping[str, Any], place: tuple[int, ...]) -> Object:
         """Return a route as a person writes it. A slow one gets a last child, which inherits its receiver."""

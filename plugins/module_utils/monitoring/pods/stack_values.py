@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
@@ -15,9 +14,10 @@ from ..alertmanager.config import HEARTBEAT
 from ..alertmanager.own import HEARTBEAT_ALERTS
 from ..alertmanager.routing import route_alert
 from ..alerts.budget import GROUP_WAIT, SCRAPE_INTERVAL
-from ..assessment.delivery import Delivery
+from ..assessment.receivers import Finding, Health
 from ..assessment.relabeling import relabel
 from ..assessment.stack import Stack
+from ..assessment.unrouted import find_route_fix
 from ..prometheus.matchers import Labels
 from .routes import Routes, is_from_resource
 from .selectors import choose_labels
@@ -40,6 +40,8 @@ _INTERVALS = (
 class StackValues:
     """The changes for a stack with these alerting rules, for pods in these namespaces. Raises AlertingError.
 
+    `switch` is the state of the dead man's switch, if the heartbeat has a route to one.
+
     Attributes:
         values, purposes: the Helm values, and what they change. They repeat the settings that are right already,
             because they may replace the values of an earlier run.
@@ -48,7 +50,14 @@ class StackValues:
         warnings: risks that a team may accept.
     """
 
-    def __init__(self, servers: Servers, stack: Stack, alerts: Sequence[Object], namespaces: Collection[str]) -> None:
+    def __init__(
+        self,
+        servers: Servers,
+        stack: Stack,
+        alerts: Sequence[Object],
+        namespaces: Collection[str],
+        switch: Finding | None,
+    ) -> None:
         self._servers, self._monitor = servers, stack.monitors[0]
         self.values: Object = {}
         self.purposes: list[str] = []
@@ -65,8 +74,8 @@ class StackValues:
         self._speed_up_routes(Routes(self._config, self._iter_labels(alerts, namespaces)))
         if _ANY_NAMESPACE in map(_get_strategy, servers.alertmanagers):
             self._set(_STRATEGY, _ANY_NAMESPACE, "the heartbeat", is_new=False)
-        if Delivery(stack, time.time()).list_heartbeat_receivers():
-            self._check_heartbeat()
+        if switch:
+            self._check_heartbeat(switch)
         else:
             try:
                 self._add_heartbeat()
@@ -115,10 +124,9 @@ class StackValues:
                 "alerts to a second receiver."
             )
         if routes.unrouted:
-            self.todo.append(
-                'Route severity="critical" to a receiver, whatever the namespace. Now, critical alerts such as '
-                f"{max(routes.unrouted)} can reach nobody."
-            )
+            name = max(routes.unrouted)
+            fix = find_route_fix(self._config, routes.unrouted[name])
+            self.todo.append(f"Critical alerts such as {name} can reach nobody, in at least one namespace. {fix}")
         obstacle = self._explain_foreign_config()
         manual = routes.slow if obstacle else set(filter(is_from_resource, routes.slow))
         if manual:
@@ -129,7 +137,6 @@ class StackValues:
         if not obstacle:
             path, wanted = "alertmanager.config.route.routes", routes.build_list()
             self._set(path, wanted, "faster routes", is_new=bool(routes.slow - manual))
-            self._set(path, wanted, "routes for test_alert_delivery", is_new=bool(routes.list_missing_tests()))
 
     def _explain_foreign_config(self) -> str:
         """Return where the root route is, or "" if the chart's values may have it."""
@@ -141,8 +148,12 @@ class StackValues:
         secret = owner["spec"].get("configSecret")
         return f"the Secret {secret}" if secret and secret != f"alertmanager-{owner['metadata']['name']}" else ""
 
-    def _check_heartbeat(self) -> None:
+    def _check_heartbeat(self, switch: Finding) -> None:
         """The values do not speed it up, because its receiver may be a chat."""
+        if switch.health > Health.UNPROVEN:
+            self.todo.append(
+                f"Check the heartbeat's URL and Alertmanager's log. No ping is known to arrive. {switch.evidence}"
+            )
         labels = relabel(self._monitor.config, {"alertname": "Watchdog", "severity": "none"}) or {}
         routes = [route for route in route_alert(self._config, labels) if route.integrations]
         if routes and all(route.repeat_interval > _MAX_HEARTBEAT_SECONDS for route in routes):

@@ -11,10 +11,13 @@ from dataclasses import replace
 from typing import Any
 
 from ...base.untrusted import DataError
+from ...net.kubernetes_objects import Object
 from ..alerts.declarations import find_declaration
+from ..assessment.receivers import Health
 from ..assessment.stack import Monitor
 from . import scraping
 from .alerts import select_state
+from .evidence import Evidence
 from .record import Record
 from .telemetry import enable_telemetry
 from .workloads import BACKUP, SHIPPER, VAULT, Found, Workload
@@ -71,21 +74,37 @@ class Watch:
         served = [one for one in self.workloads if one.job in jobs and not one.job.endswith(scraping.name_monitor(one))]
         return [one for one in self.workloads if one.port and one not in closed + served]
 
-    def iter_lines(self, plan: Mapping[str, Any], alerts: Collection[str]) -> Iterator[str]:
-        """Yield the sources of each workload that the rules of a plan use. `alerts` has their names."""
+    def iter_lines(self, plan: Mapping[str, Any], alerts: Sequence[Object], evidence: Evidence) -> Iterator[str]:
+        """Yield the state of each workload. `alerts` has the alerting rules of the plan."""
         for one in self.workloads:
-            alert = find_declaration("watches", one.kind)["alert"]
-            job = f"the job {one.job}" if one in self._scraped else f"the job {one.job} (FAILING)"
-            sources = [job] if one.job in plan["jobs"].get(one.kind, ()) else []
-            if one.has_state and one not in self._unseen:
-                sources.append("kube-state-metrics")
-            state = f"watched through {' and '.join(sources)}" if sources else "NOT WATCHED"
-            if sources and one.kind.replace("-", "_") not in plan["components"]:
-                state = "NOT WATCHED, because monitoring_rules_components omits it"
-            elif sources and alert not in alerts:
-                state = f"NOT WATCHED by {alert}, which is disabled or omitted"
             pods = f" with {len(one.pods)} pods" if len(one.pods) > 1 else ""
-            yield f"{_TITLES[one.kind]} {one}{pods}: {state}"
+            yield f"{_TITLES[one.kind]} {one}{pods}: {self._describe(one, plan, alerts, evidence)}"
+
+    def _describe(self, one: Workload, plan: Mapping[str, Any], alerts: Sequence[Object], evidence: Evidence) -> str:
+        """A workload is watched if Prometheus has its series now, and its alert has a receiver that does not fail."""
+        if one in self._lost:
+            return "MISSING"
+        sources = ["kube-state-metrics"] if one.has_state and one not in self._unseen else []
+        if one.job in plan["jobs"].get(one.kind, ()):
+            if one in self._scraped:
+                sources.insert(0, f"the job {one.job}")
+            elif not sources:
+                return f"NOT WATCHED, because the job {one.job} fails"
+        if not sources:
+            return "NOT WATCHED"
+        if one.kind.replace("-", "_") not in plan["components"]:
+            return "NOT WATCHED, because monitoring_rules_components omits it"
+        name = find_declaration("watches", one.kind)["alert"]
+        rule = next((rule for rule in alerts if rule["alert"] == name), None)
+        if not rule:
+            return f"NOT WATCHED by {name}, which is disabled or omitted"
+        job = {"job": one.job} if one.job else {}
+        finding = evidence.judge_alert({**job, **rule["labels"], "alertname": name, "namespace": one.namespace})
+        if not finding:
+            return f"NOT WATCHED, because {name} reaches no known receiver. Check the routes and the silences."
+        if finding.health >= Health.DOUBTFUL:
+            return f"NOT WATCHED, because {name} may not arrive. {finding.evidence}"
+        return f"watched through {' and '.join(sources)}. {finding.evidence}"
 
     def iter_todo(self, monitor: Monitor, applied: Collection[Workload]) -> Iterator[str]:
         """Yield the steps that close a gap. `applied` are the workloads whose PodMonitor is in the cluster."""
