@@ -21,6 +21,10 @@ from lab.receiver import Receiver
 from lab.watched import ROOT, build_our_routes, build_our_rules, find_promtool, write_rules
 
 FEW, MANY = 20, 200
+NOISE = {
+    "name": "noise",
+    "rules": [{"alert": "Noise", "expr": "node_filesystem_avail_bytes or scrape_samples_scraped"}],
+}
 STARTED_AT = int(time.time())
 
 
@@ -61,10 +65,13 @@ def simulate(path):
 
 
 @contextmanager
-def start_estate(directory, hosts):
-    """Yield the address of one Prometheus."""
+def start_estate(directory, hosts, is_troubled):
+    """Yield the address of one Prometheus. A troubled estate routes no alert, and has 1,000 firing ones."""
     with ExitStack() as stack:
         routes = build_our_routes(f"{stack.enter_context(Receiver()).http}/pager", directory)
+        if is_troubled:
+            inhibition = {"source_match": {"alertname": "Noise"}, "target_match": {"a": "b"}, "equal": ["instance"]}
+            routes = {"route": {"receiver": "null"}, "receivers": [{"name": "null"}], "inhibit_rules": [inhibition]}
         alertmanagers = [Alertmanager(directory / name, "", routes) for name in ("am-1", "am-2")]
         servers = [Prometheus(directory, name) for name in ("mon-1", "mon-2")]
         addresses = [one.address for one in alertmanagers]
@@ -82,7 +89,8 @@ def start_estate(directory, hosts):
             ]
             jobs[job] = {"static_configs": [{"targets": [address], "labels": one} for one in labels]}
         for server in servers:
-            rules = write_rules(directory / f"{server.name}.yml", build_our_rules(server.name))
+            groups = build_our_rules(server.name) + ([NOISE] if is_troubled else [])
+            rules = write_rules(directory / f"{server.name}.yml", groups)
             server.configure(jobs, [rules], addresses, scrape_timeout="5s")
         for server in (*alertmanagers, *servers):
             stack.callback(server.kill)
@@ -91,8 +99,8 @@ def start_estate(directory, hosts):
         yield servers[0].url
 
 
-def assess(hosts):
-    with tempfile.TemporaryDirectory() as directory, start_estate(Path(directory), hosts) as url:
+def assess(hosts, is_troubled=False):
+    with tempfile.TemporaryDirectory() as directory, start_estate(Path(directory), hosts, is_troubled) as url:
         variables = {
             "monitoring_prometheus": url,
             "monitoring_rules_promtool": find_promtool(),
@@ -103,8 +111,9 @@ def assess(hosts):
             [*command, "custodes.security_dr.assess_monitoring"], {"ANSIBLE_CONFIG": str(ROOT / "ansible.cfg")}
         )
         rows = json.loads(Path(directory, "monitoring-assessment.json").read_text())["rows"]
-    if gaps := [row for row in rows if row["verdict"] != "paged"]:
-        raise LabError(f"The assessment has found gaps: {gaps}")
+    expected = "nobody" if is_troubled else "paged"
+    if others := [case for row in rows for case in row["cases"] if case["verdict"] != expected]:
+        raise LabError(f"The assessment has unexpected verdicts: {others}")
     return result
 
 
@@ -112,6 +121,8 @@ def measure():
     many, few = assess(MANY), assess(FEW)
     yield Row(f"assess_monitoring, {MANY} simulated hosts", many.seconds, "s", 30, ours=Cost.of([many]))
     yield ratio(f"the same vs {FEW} hosts", [(many, few)], 2)
+    troubled = assess(MANY, is_troubled=True)
+    yield Row("with a gap in each row and 1,000 firing alerts", troubled.seconds, "s", 300, ours=Cost.of([troubled]))
 
 
 if __name__ == "__main__":

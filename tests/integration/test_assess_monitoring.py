@@ -68,6 +68,8 @@ OTHER_RULES = {
     "AnyDown": [{"alert": "AnyDown", "expr": "up == 0", "labels": {"note": "<b>{{ $labels.job }}</b>"}}],
     "Heartbeat": [{"alert": "Watchdog", "expr": "vector(1)"}],
     "Standing": [{"alert": "Standing", "expr": "grafana_build_info"}],
+    "Lasting": [{"alert": "Lasting", "expr": 'up{job="boards"}'}],
+    "OwnBackup": [{"alert": "VaultBackupOld", "expr": "nightly_age_hours > 26"}],
     "Recording": [{"record": "boards:up", "expr": 'min(up{job="boards"})'}],
     "Recorded": [{"alert": "Recorded", "expr": "boards:up == 0"}],
     "Cardinality": [{"alert": "Cardinality", "expr": 'count({__name__=~".+"}) > 1e6'}],
@@ -117,7 +119,7 @@ def freeze(servers):
     monitor.api = client.Prometheus(lambda method, path: http(method, f"{path}&time={moment}"), http.url)
     active = {rule.name for rule, _alert in Rulebook(servers.groups).list_active()}
     has_failure = any(target.error for target in monitor.targets.values()) or monitor.api.query("up == 0")
-    return not has_failure and active - {"OneSample"} == {"Standing", "Watchdog"}
+    return not has_failure and active - {"OneSample"} == {"Standing", "Lasting", "Watchdog"}
 
 
 def configure(servers, route=None, **sections):
@@ -140,9 +142,13 @@ def read(servers, *groups, **config):
     return servers.stack
 
 
-def predict(stack, row="grafana_down"):
+def assess_row(stack, row):
     (result,) = assess(stack, find_promtool(), [other.id for other in ROWS if other.id != row])["rows"]
-    return SimpleNamespace(**result["cases"][0])
+    return result
+
+
+def predict(stack, row="grafana_down"):
+    return SimpleNamespace(**assess_row(stack, row)["cases"][0])
 
 
 @pytest.mark.parametrize("name", RULES)
@@ -289,7 +295,28 @@ def test_a_rule_beyond_the_limit_of_its_group_does_not_page(servers):
 
 
 def test_a_failure_that_may_have_happened_is_no_missing_rule(servers):
-    assert predict(read(servers, "Standing")).verdict == "unknown"
+    assert predict(read(servers, "Lasting")).verdict == "unknown"
+
+
+def test_an_alert_that_the_failure_would_end_is_unrelated(servers):
+    assert predict(read(servers, "Standing")).verdict == "nobody"
+
+
+def test_many_inhibiting_alerts_make_two_cases(servers):
+    stack = read(servers, "AnyDown", **inhibit("alertname=Disk", "instance"))
+    stack.notifiers[0].alerts = [{"alertname": "Disk", "instance": f"host-{number}"} for number in range(15)]
+    cases = assess_row(stack, "shipper_stops")["cases"]
+    assert [(case["verdict"], len(case["targets"])) for case in cases] == [("nobody", 15), ("paged", 5)]
+
+
+def test_a_system_that_is_not_found_is_unknown(servers):
+    row = assess_row(read(servers, "AnyDown"), "scanner_stops")
+    assert (row["verdict"], row["is_found"]) == ("unknown", False)
+
+
+def test_a_rule_on_another_metric_may_watch_the_backups(servers):
+    assert predict(read(servers, "AnyDown"), "backups_stop").verdict == "nobody"
+    assert predict(read(servers, "OwnBackup"), "backups_stop").verdict == "unknown"
 
 
 def test_only_a_given_address_gets_the_password(servers, monkeypatch):
@@ -312,7 +339,7 @@ def test_playbook_without_an_inventory_prints_little_besides_its_report(servers,
     result = Playbook(variables, tmp_path / "run", None, name, use_defaults(tmp_path)).run()
     assert result.rc == 0, result.output
     assert count_other_lines(result.output, "(paged: ") <= 25, result.output
-    assert "Vault is sealed nobody it is not scraped" in result.flat_output
+    assert "Vault is sealed" in result.flat_output
 
 
 def test_playbook_on_a_host_without_pyyaml(servers, tmp_path):
@@ -333,14 +360,14 @@ def test_playbook_on_a_host_without_pyyaml(servers, tmp_path):
     variables |= {"monitoring_username": "ada", "monitoring_password": SECRET}
     playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/assess_monitoring.yml")
 
-    result = playbook.run("-vvv", monitoring_assess_fail_on="nobody")
+    result = playbook.run("-vvv", monitoring_assess_fail_on="unknown")
 
     assert result.rc == 2, result.output
-    assert "Vault is sealed nobody" in result.flat_output, result.output
+    assert "Vault is sealed" in result.flat_output, result.output
     record, page = ((playbook.cwd / f"monitoring-assessment.{kind}").read_text() for kind in ("json", "html"))
     assessment = json.loads(record)
     sealed, shipper = assessment["rows"]
-    assert sealed["verdict"] == "nobody"
+    assert sealed["verdict"] == "unknown"
     assert "pager" in {case["receiver"] for case in shipper["cases"]}
     assert "Watchdog" in {alert["alert"] for alert in assessment["standing"]}
     assert "Broken" in page

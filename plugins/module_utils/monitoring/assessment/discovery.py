@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 from ..prometheus.api import Prometheus
@@ -17,10 +18,8 @@ SIGNATURES = {
     "grafana": "grafana_build_info",
     # Without disable_hostname, the name of a gauge contains the host's name.
     "vault": '{__name__=~"vault_(.+_)?(core_unsealed|runtime_num_goroutines)"}',
-    "vault-health": 'probe_http_status_code{instance=~".*/v1/sys/health.*"}',
     "fluent-bit": "fluentbit_output_proc_records_total",
     "loki": '{__name__=~"loki_build_info|loki_ingester_memory_chunks|loki_request_duration_seconds_count"}',
-    "loki-ready": 'probe_success{instance=~".*(:3100|loki.*)/ready"}',
     "node": '{__name__=~"node_exporter_build_info|node_boot_time_seconds|node_filesystem_avail_bytes"}',
     "cert-manager": '{__name__=~"certmanager_(clock_time_seconds|certificate_ready_status)"}',
     "spire-server": '{__name__=~"spire_server_(started|uptime_in_ms|manager_x509_ca_rotate_expiration)"}',
@@ -31,12 +30,18 @@ SIGNATURES = {
     "host_detection": "host_detection_last_run_timestamp_seconds",
     "dr_drill": "custodes_drill_last_run_timestamp_seconds",
     "vault_canary": "vault_canary_last_run_timestamp_seconds",
-    # The collection has no rules for the remaining kinds.
     "other-shipper": '{__name__=~"(promtail|vector|alloy)_build_info|fluentd_output_status_retry_count"}',
     "search": '{__name__=~"(elasticsearch_cluster_health|opensearch_cluster|es_cluster)_status"}',
     "probe": "probe_success",
 }
 """A selector for each kind. A kind is a job name in the collection's rules, or a component that accepts any job."""
+_PROBED = {
+    "vault-health": "/v1/sys/health",
+    "loki-ready": "(:3100|loki.*)/ready$",
+    "grafana-probe": r"grafana.* (http|\S+:3000)|://\S*grafana|grafana\S*:3000|:3000/api/health",
+}
+"""For each kind of probe, a pattern for its job, its instance and its URL, with spaces between them."""
+KINDS_WITHOUT_RULES = frozenset({"other-shipper", "search", "probe", "grafana-probe"})
 
 
 @dataclass(frozen=True)
@@ -61,4 +66,9 @@ def discover(server: Prometheus) -> Systems:
     for kind, selector in SIGNATURES.items():
         earlier = f" or last_over_time({selector}[1h]) and on (job, instance) up == 0" if has_outage else ""
         instances[kind] = server.find_instances(selector + earlier)
+    probes = instances["probe"]
+    urls = {(one.job, one.instance): one.probed_url for one in server.list_targets()} if probes else {}
+    texts = {(job, instance): f"{job} {instance} {urls.get((job, instance), instance)}" for job, instance in probes}
+    for kind, pattern in _PROBED.items():
+        instances[kind] = {probe for probe in probes if re.search(pattern, texts[probe], re.IGNORECASE)}
     return Systems(instances)

@@ -54,6 +54,7 @@ class Inputs:
     memory: float = 0
     shortest_window: float = math.inf
     counts_targets: bool = False
+    reads_calendar: bool = False
 
 
 def find_inputs(expression: str) -> Inputs:
@@ -65,6 +66,7 @@ def find_inputs(expression: str) -> Inputs:
         function = calls[-1]
         if token["call"] is not None:
             calls.append(token["call"])
+            inputs.reads_calendar |= token["call"] in _CALENDAR
         elif token["end"] and len(calls) > 1:
             calls.pop()
         elif token["counts"]:

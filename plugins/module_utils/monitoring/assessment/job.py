@@ -16,22 +16,24 @@ from ...base.errors import AlertingError
 from ...base.times import format_utc
 from ..alerts.rules import reject_unknown
 from .delivery import Delivery, is_heartbeat
-from .failures import ROWS, Failure, Failures, Row
+from .failures import ROWS, Failures, Row
+from .forms import Failure
 from .nodes import Estate
-from .outcomes import NOBODY, NOT_SCRAPED, UNKNOWN, Outcome
+from .outcomes import UNKNOWN, Outcome
 from .stack import Stack, read_clock
 from .verdicts import Judge, iter_unread
 
 FORMAT = 1
 MAX_CASES = 24
 """Maximum number of failures that are played for one row."""
+_NOT_FOUND = "no known metric of such a system was found"
 
 
 def assess(stack: Stack, promtool: str, skip: Collection[str] = (), ignore: Collection[str] = ()) -> dict[str, Any]:
     """Return the assessment without the rows in `skip`. Each server needs its `config`. Raises AlertingError."""
     reject_unknown("row in monitoring_assess_skip:", skip, [row.id for row in ROWS])
     now = read_clock(stack.monitors[0].api)
-    catalog = Failures(Estate(stack), now, ignore)
+    catalog = Failures(Estate(stack, ignore), now)
     rows = {row: _list_failures(row, catalog, stack) for row in ROWS if row.id not in skip}
     delivery = Delivery(stack, now)
     judge = Judge(stack, delivery, [one for failures in rows.values() for one in failures], promtool, now)
@@ -69,7 +71,7 @@ def _explain_absence(row: Row, stack: Stack) -> Outcome:
             if re.search(row.hint, names, re.IGNORECASE):
                 state = f"cannot be scraped: {target.error:.200}" if target.error else "lacks the known metrics"
                 return Outcome(UNKNOWN, f"the job {target.job} may watch it, but {state}", fix)
-    outcome = Outcome(NOBODY, NOT_SCRAPED, fix)
+    outcome = Outcome(UNKNOWN, _NOT_FOUND, fix)
     return next(iter_unread(stack, outcome), outcome)
 
 
@@ -78,10 +80,12 @@ def _describe_row(row: Row, failures: Sequence[Failure], outcomes: Sequence[Outc
     cases = []
     for failure, outcome in worst_first:
         case = {"subject": failure.subject, "objective_seconds": int(failure.deadline), **outcome._asdict()}
+        case["targets"] = list(failure.targets or filter(None, [failure.subject]))
         if outcome.verdict == UNKNOWN and not outcome.fix:
             case["fix"] = "Cause this failure in a drill."
         cases.append(case)
-    return {"id": row.id, "title": row.title, "verdict": cases[0]["verdict"], "cases": cases}
+    is_found = cases[0]["reason"] != _NOT_FOUND
+    return {"id": row.id, "title": row.title, "verdict": cases[0]["verdict"], "is_found": is_found, "cases": cases}
 
 
 def _iter_standing(stack: Stack, delivery: Delivery) -> Iterator[dict[str, Any]]:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Optional
@@ -16,12 +16,14 @@ from urllib.parse import parse_qs, urlsplit
 from ...base.errors import AlertingError
 from ..alertmanager.routing import iter_matchers, iter_silence_matchers
 from ..prometheus.api import Target
-from ..prometheus.matchers import Labels, Matcher
+from ..prometheus.matchers import Labels, Matcher, matches
 from .relabeling import relabel
 from .series import query_bounded
 from .stack import Monitor, Server, Stack
 
 _GROUPING_LABELS = ("job", "cluster", "namespace")
+_Sources = set[tuple[tuple[str, str], ...]]
+"""The labels that an inhibit rule compares, for each alert that matches its source."""
 
 
 class View(NamedTuple):
@@ -38,6 +40,10 @@ class View(NamedTuple):
     def get_parameter(self, name: str) -> str:
         """Return a parameter of the scrape, such as the module of a probe."""
         return parse_qs(urlsplit(self.target.url).query).get(name, [""])[0]
+
+    def get_exported_label(self, name: str) -> str:
+        """Return the name under which Prometheus stores a label of the process. A label of the target displaces it."""
+        return f"exported_{name}" if name in self.target.labels else name
 
 
 @dataclass(eq=False)
@@ -67,11 +73,23 @@ class Reading(NamedTuple):
     value: float
 
 
-class Estate:
-    """The watched processes. Raises AlertingError."""
+class Chosen(NamedTuple):
+    """The series of the one thing that is played, and one series of each thing that it stands for."""
 
-    def __init__(self, stack: Stack) -> None:
+    group: list[Reading]
+    members: list[Reading]
+
+
+class Estate:
+    """The watched processes. Raises AlertingError.
+
+    `ignore` has the workloads of Kubernetes that are not to be played, as NAMESPACE or NAMESPACE/NAME.
+    """
+
+    def __init__(self, stack: Stack, ignore: Collection[str] = ()) -> None:
         self.stack = stack
+        self._ignore = ignore
+        self._inhibitions = list(_iter_inhibitions(stack))
         self._matchers: dict[str, set[Matcher]] = {}
         for matcher in _iter_all_matchers(stack):
             self._matchers.setdefault(matcher.name, set()).add(matcher)
@@ -104,23 +122,32 @@ class Estate:
                 readings.append(Reading(view, labels, value))
         return sorted(readings, key=lambda reading: sorted(reading.labels.items()))
 
-    def choose_nodes(self, nodes: Sequence[Node]) -> list[Node]:
-        """Return the first node of each class."""
-        chosen: dict[object, Node] = {}
+    def read_workloads(self, expression: str) -> Iterator[Reading]:
+        """Yield the series of the CronJobs and pods that are not ignored."""
+        for reading in self.read(expression):
+            namespace = reading.labels.get("namespace")
+            name = reading.labels.get("cronjob") or reading.labels.get("pod", "").rpartition("-")[0]
+            if namespace not in self._ignore and f"{namespace}/{name}" not in self._ignore:
+                yield reading
+
+    def classify_nodes(self, nodes: Sequence[Node], traits: Mapping[Node, object]) -> list[list[Node]]:
+        """Return the nodes of each class."""
+        members: dict[object, list[Node]] = {}
         for node in nodes:
             classes = frozenset(self._classify(view, view.target.labels) for view in node.views)
-            chosen.setdefault((node.server, classes), node)
-        return list(chosen.values())
+            members.setdefault((node.server, classes, traits.get(node)), []).append(node)
+        return list(members.values())
 
-    def choose_groups(self, readings: Iterable[Reading], *names: str) -> list[list[Reading]]:
+    def choose_groups(self, readings: Iterable[Reading], *names: str) -> list[Chosen]:
         """Group the series by these labels or by all labels, and return the first group of each class."""
         groups: dict[object, list[Reading]] = {}
         for reading in readings:
             key = tuple(reading.labels.get(name) for name in names or sorted(reading.labels))
             groups.setdefault(key, []).append(reading)
-        chosen: dict[object, list[Reading]] = {}
+        chosen: dict[object, Chosen] = {}
         for group in groups.values():
-            chosen.setdefault(frozenset(self._classify(one.view, one.labels) for one in group), group)
+            classes = frozenset(self._classify(one.view, one.labels) for one in group)
+            chosen.setdefault(classes, Chosen(group, [])).members.append(group[0])
         return list(chosen.values())
 
     def _classify(self, view: View, labels: Labels) -> object:
@@ -135,8 +162,9 @@ class Estate:
             sent = relabel(view.monitor.config, labels) or {}
             accepted.update(one for name in sent for one in self._matchers.get(name, ()) if one.accepts(sent))
             accepted.add(bool(sent))
+            accepted.add(tuple(_may_inhibit(sources, sent) for sources in self._inhibitions))
         group = tuple(labels.get(name) for name in _GROUPING_LABELS)
-        return view.monitor, view.target.interval, bool(view.target.error), group, frozenset(accepted)
+        return view.monitor, view.target.pool, view.target.interval, bool(view.target.error), group, frozenset(accepted)
 
 
 def _find_view(monitor: Monitor, job: str, instance: str) -> View:
@@ -146,7 +174,7 @@ def _find_view(monitor: Monitor, job: str, instance: str) -> View:
 
 def _get_address(view: View) -> str:
     """Return HOST:PORT of the process."""
-    url = (view.get_parameter("target") if view.is_probe else view.target.url) or view.target.instance
+    url = (view.target.probed_url if view.is_probe else view.target.url) or view.target.instance
     resolved = view.monitor.resolve(url if "://" in url else f"tcp://{url}")
     return re.sub(":(80|443)$", "", resolved.partition("://")[2].partition("/")[0])
 
@@ -161,12 +189,24 @@ def _iter_all_matchers(stack: Stack) -> Iterator[Matcher]:
             yield from iter_silence_matchers(silence)
         for inhibition in notifier.config.get("inhibit_rules", []):
             yield from iter_matchers(inhibition, "target_")
-            for alert in notifier.alerts:
-                with suppress(AlertingError):
-                    equal = inhibition.get("equal", [])
-                    is_source = all(one.accepts(alert) for one in iter_matchers(inhibition, "source_"))
-                    if is_source and "alertname" not in equal:
-                        yield from (Matcher(name, "=", alert.get(name, "")) for name in equal)
+
+
+def _iter_inhibitions(stack: Stack) -> Iterator[_Sources]:
+    """Yield the present sources of each inhibit rule. However many they are, they split the targets only in two."""
+    for notifier in stack.notifiers:
+        for inhibition in notifier.config.get("inhibit_rules", []):
+            equal = inhibition.get("equal", [])
+            if "alertname" in equal:
+                continue
+            with suppress(AlertingError):
+                source_side = list(iter_matchers(inhibition, "source_"))
+                sources = [alert for alert in notifier.alerts if matches(source_side, alert)]
+                yield {tuple((name, alert.get(name, "")) for name in equal) for alert in sources}
+
+
+def _may_inhibit(sources: _Sources, labels: Labels) -> bool:
+    # A rule can add the labels that the target lacks.
+    return any(all(labels.get(name, value) == value for name, value in source) for source in sources)
 
 
 def _iter_route_matchers(route: Mapping[str, Any]) -> Iterator[Matcher]:

@@ -40,11 +40,12 @@ class Timing(NamedTuple):
 
 
 class Course(NamedTuple):
-    """A series before and after the failure. Without `after`, it ends."""
+    """A series before and after the failure. None means that it is absent. It ends after `lasts` seconds."""
 
     labels: Labels
-    before: Line
+    before: Optional[Line]
     after: Optional[Line]
+    lasts: float = math.inf
 
 
 class Fired(NamedTuple):
@@ -149,10 +150,18 @@ def _parse_output(output: str) -> list[dict[str, int]]:
 
 
 def _format_course(course: Course, timing: Timing) -> str:
-    start = Line(course.before.value - course.before.slope * timing.before, course.before.slope)
-    before = _format_line(start, timing.spacing, timing.before // timing.spacing)
-    if course.after is None:
+    count = timing.before // timing.spacing
+    if course.before is None:
+        before = " ".join("_" * count)
+    else:
+        start = Line(course.before.value - course.before.slope * timing.before, course.before.slope)
+        before = _format_line(start, timing.spacing, count)
+    if course.after is None or not course.lasts:
         return f"{before} stale"
+    if course.lasts <= timing.after:
+        return (
+            f"{before} {_format_line(course.after, timing.spacing, max(1, int(course.lasts / timing.spacing)))} stale"
+        )
     return f"{before} {_format_line(course.after, timing.spacing, timing.after // timing.spacing + 2)}"
 
 

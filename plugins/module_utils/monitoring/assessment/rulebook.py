@@ -7,10 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from ...base.errors import AlertingError
-from ..prometheus.matchers import Labels, matches
+from ..alerts.origin import COLLECTION_ALERTS
+from ..prometheus.matchers import Labels, matches, parse_matchers
 from .expressions import Inputs, Selector, find_inputs
 
 
@@ -37,6 +39,12 @@ class LoadedRule:
         return {"__name__": "ALERTS", "alertname": self.name} if self.is_alert else {"__name__": self.name}
 
     @property
+    def is_ours(self) -> bool:
+        """Return whether this is an alert of the collection."""
+        labels = {**self.labels, "alertname": self.name}
+        return any(matches(parse_matchers(",".join(matchers)), labels) for matchers in COLLECTION_ALERTS)
+
+    @cached_property
     def reads_everything(self) -> bool:
         """Return whether the rule reads all series, such as to count them. No bounded query copies those."""
         for selector in self.inputs.selectors:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Callable, Collection, Iterable
 from typing import NamedTuple, Optional
@@ -37,6 +38,8 @@ class Effect(NamedTuple):
     Attributes:
         after: returns the line after the failure from the healthy line, or None if the series ends.
         healthy: replaces the present line.
+        lasts: the seconds after which the changed series ends.
+        relabel: returns the labels after the failure.
     """
 
     monitor: Monitor
@@ -44,6 +47,8 @@ class Effect(NamedTuple):
     selector: Selector
     after: Callable[[Line], Optional[Line]]
     healthy: Optional[Line] = None
+    lasts: float = math.inf
+    relabel: Callable[[Labels], Labels] = dict
 
 
 class Series(NamedTuple):

@@ -61,6 +61,7 @@ class Simulation:
     Attributes:
         firings: the alerts that were found so far.
         doubts: the reason for each alert that could not be played.
+        standing: the alerts that are active for a failing target and outlast its failure, which may have happened.
     """
 
     def __init__(self, monitor: Monitor, copier: Copier, promtool: Promtool, effects: Sequence[Effect]) -> None:
@@ -76,16 +77,17 @@ class Simulation:
         self._screened: set[tuple[LoadedRule, object]] = set()
         self.firings: list[Firing] = []
         self.doubts: list[str] = []
-
-    def list_standing(self) -> list[str]:
-        """Return the affected alerts that are active for a failing target. The failure may have happened already."""
-        instances = {effect.target.instance for effect in self._effects}
-        return [rule.name for rule in self._open for one in rule.active if one["labels"].get("instance") in instances]
+        self.standing: set[LoadedRule] = set()
 
     def advance(self, horizon: float) -> None:
         """Add the alerts whose condition is met within `horizon` seconds."""
         candidates: dict[LoadedRule, float] = {}
+        instances = {effect.target.instance for effect in self._effects}
+        self.standing.difference_update(self._open)
         for fired in self._screen(list(self._open), horizon):
+            is_lasting = fired.last >= horizon - _SCREENING_STEPS
+            if is_lasting and fired.labels.get("instance") in instances and _is_active(fired):
+                self.standing.add(fired.rule)
             key = (fired.rule, identify(fired.labels))
             if fired.rule in self._open and key not in self._screened and not _is_active(fired):
                 self._screened.add(key)
@@ -95,6 +97,20 @@ class Simulation:
                 self.firings += self._confirm(alert, seconds)
             except AlertingError as error:
                 self._give_up(alert, error)
+        self._open = [alert for alert in self._open if self._may_fire_after(alert, horizon)]
+
+    def _may_fire_after(self, alert: LoadedRule, horizon: float) -> bool:
+        """Return whether the result of a rule can still change. Most rules need only the first horizon."""
+        chain = self._monitor.rulebook.add_sources([alert], self._targets)
+        courses = self._copy(chain, all_targets=False)
+        changed = [one for one in courses if one.before != one.after]
+        if not changed and not any(math.isfinite(one.lasts) for one in courses):
+            return False
+        lacked_history = horizon == _HORIZONS[0] and any(rule.inputs.history for rule in chain)
+        drifts = any(one.before and one.after and one.before.slope != one.after.slope for one in changed)
+        reads_levels = any(rule.inputs.selectors != rule.inputs.counters for rule in chain)
+        reads_calendar = any(rule.inputs.reads_calendar for rule in chain)
+        return lacked_history or reads_calendar or (drifts and reads_levels) or horizon < _sum_memory(chain, courses)
 
     def _give_up(self, alert: LoadedRule, error: AlertingError) -> None:
         self._open.remove(alert)
@@ -125,10 +141,10 @@ class Simulation:
     def _confirm(self, alert: LoadedRule, screened_at: float) -> list[Firing]:
         chain = self._monitor.rulebook.add_sources([alert], self._targets)
         failing = self._copy(chain, all_targets=any(rule.inputs.counts_targets or rule.limit for rule in chain))
-        healthy = [course._replace(after=course.before) for course in failing]
+        healthy = [Course(one.labels, one.before, one.before) for one in failing if one.before]
         history = sum(rule.inputs.history for rule in chain)
         # A condition that outlasts the memory of its rules stays true.
-        held = min(alert.duration, sum(rule.inputs.memory for rule in chain) + _SETTLE_SECONDS)
+        held = min(alert.duration, _sum_memory(chain, failing) + _SETTLE_SECONDS)
         # With its whole history, an average can cross the threshold later than in the screening.
         for patience in sorted({0, history}):
             timing = self._choose_timing(chain, history, screened_at + patience + held + _WATCH_SECONDS)
@@ -189,14 +205,33 @@ class Simulation:
                 copied[identify(series.labels)] = series
         outputs = {require(rule.output) for rule in chain}
         inputs = [one for one in copied.values() if not any(matches(output, one.labels) for output in outputs)]
-        return [self._apply_effects(series) for series in inputs]
+        interval = max(rule.interval for rule in chain)
+        courses = {identify(series.labels): Course(series.labels, series.line, series.line) for series in inputs}
+        for series in inputs:
+            effect = next((one for one in self._effects if matches(one.selector, series.labels)), None)
+            if effect:
+                _apply(effect, series, courses, interval)
+        return list(courses.values())
 
-    def _apply_effects(self, series: Series) -> Course:
-        for effect in self._effects:
-            if matches(effect.selector, series.labels):
-                healthy = effect.healthy or series.line
-                return Course(series.labels, healthy, effect.after(healthy))
-        return Course(series.labels, series.line, series.line)
+
+def _apply(effect: Effect, series: Series, courses: dict[frozenset[tuple[str, str]], Course], interval: float) -> None:
+    """Change the course of a series that rules read every `interval` seconds."""
+    healthy = effect.healthy or series.line
+    lasts = effect.lasts
+    if math.isfinite(lasts):
+        # The failure may happen right after a scrape, and that right after an evaluation.
+        lasts -= lasts % effect.target.interval
+        lasts -= lasts % interval
+    courses[identify(series.labels)] = Course(series.labels, healthy, None)
+    labels = effect.relabel(series.labels)
+    earlier = courses.get(identify(labels), Course(labels, None, None))
+    courses[identify(labels)] = earlier._replace(after=effect.after(healthy), lasts=lasts)
+
+
+def _sum_memory(chain: Sequence[LoadedRule], courses: Sequence[Course]) -> float:
+    """Return the seconds after which the rules read nothing from before the last change."""
+    last_change = max((course.lasts for course in courses if math.isfinite(course.lasts)), default=0)
+    return last_change + sum(rule.inputs.memory for rule in chain)
 
 
 def _is_active(fired: Fired) -> bool:

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from ...base.errors import AlertingError
 from .delivery import HEARTBEAT_FIX, Delivery
-from .failures import Failure
+from .forms import Failure
 from .outcomes import LATE, NO_RULE, NOBODY, PAGED, UNKNOWN, Outcome, choose_best
 from .promtool import Promtool
 from .relabeling import get_external_labels
@@ -36,17 +36,20 @@ class Judge:
         self._ends_at = time.monotonic() + MAX_SECONDS
         rule_sets = {frozenset(rule.expression for rule in monitor.rulebook.rules) for monitor in stack.monitors}
         self._are_replicas = len(rule_sets) == 1
-        failing = {effect.target for failure in failures for effect in failure.effects + failure.perhaps}
+        self._has_our_rules = any(rule.is_ours for monitor in stack.monitors for rule in monitor.rulebook.rules)
+        played = [failure.take(form) for failure in failures for form in failure.forms]
+        failing = {effect.target for failure in played for effect in failure.effects + failure.perhaps}
         self._copiers = {monitor: Copier(monitor, failing, now) for monitor in stack.monitors}
         self._promtools = {one: Promtool(promtool, now, get_external_labels(one.config)) for one in stack.monitors}
 
     def decide(self, failure: Failure) -> Outcome:
-        """Return the best way in which anyone learns of the failure."""
+        """Return the best way in which anyone learns of the failure, in whatever form it happens."""
         if failure.outcome:
             return failure.outcome
         try:
-            outcome = self._play(failure, failure.effects)
-            return next(self._iter_hopes(failure, outcome), outcome) if outcome.verdict == NOBODY else outcome
+            played = [failure.take(form) for form in failure.forms]
+            outcome = _combine(failure, [self._play(one, one.effects) for one in played])
+            return next(self._iter_hopes(played[-1], outcome), outcome) if outcome.verdict == NOBODY else outcome
         except AlertingError as error:
             return Outcome(UNKNOWN, str(error))
 
@@ -56,10 +59,7 @@ class Judge:
             own = [effect for effect in effects if effect.monitor is monitor]
             if own and monitor is not failure.dead:
                 simulations.append(Simulation(monitor, self._copiers[monitor], self._promtools[monitor], own))
-        silence = _explain_silence(failure, is_watched=bool(simulations))
-        if standing := [name for simulation in simulations for name in simulation.list_standing()]:
-            reason = f"no further rule fires, but {standing[0]} is active for this target already"
-            silence = Outcome(UNKNOWN, reason, f"Resolve {standing[0]}, and assess again.")
+        silence = _explain_silence(failure, is_watched=bool(simulations), has_our_rules=self._has_our_rules)
         best = silence
         for horizon in list_horizons(failure.horizon):
             if time.monotonic() > self._ends_at:
@@ -74,6 +74,10 @@ class Judge:
                     break
             if best.verdict == PAGED or (best.verdict == LATE and horizon >= _LONG_HISTORY):
                 break
+        standing = sorted(rule.name for simulation in simulations for rule in simulation.standing)
+        if best is silence and standing:
+            reason = f"no further rule fires, but {standing[0]} is active for this target already"
+            return Outcome(UNKNOWN, reason, f"Resolve {standing[0]}, and assess again.")
         return best
 
     def _iter_hopes(self, failure: Failure, outcome: Outcome) -> Iterator[Outcome]:
@@ -89,6 +93,23 @@ class Judge:
         yield from iter_unread(self._stack, outcome)
 
 
+def _combine(failure: Failure, outcomes: Sequence[Outcome]) -> Outcome:
+    """Return the outcome of the worst form. If the forms disagree, it names the condition."""
+    best, worst = choose_best(outcomes), max(outcomes, key=lambda outcome: outcome.rank)
+    if best.verdict == worst.verdict:
+        return worst
+    bad_form = failure.forms[outcomes.index(worst)]
+    good_forms = [form for form, one in zip(failure.forms, outcomes) if one.verdict == best.verdict]
+    conditions = min(map(bad_form.list_differences, good_forms), key=len)
+    text = " and ".join(condition.text for condition in conditions)
+    if worst.verdict == LATE:
+        return worst._replace(reason=f"{worst.reason}, if {text}")
+    fix = conditions[0].fix or f"Add an alert for: {failure.rule}"
+    if worst.reason == NO_RULE or worst is failure.unseen:
+        return Outcome(UNKNOWN, f"no rule fires if {text}", fix)
+    return Outcome(UNKNOWN, f"if {text}: {worst.reason}", worst.fix if worst.verdict == NOBODY else fix)
+
+
 def iter_unread(stack: Stack, outcome: Outcome) -> Iterator[Outcome]:
     """Yield an outcome in place of "nobody" for each Prometheus whose rules are not known."""
     for error in stack.unread_monitors:
@@ -96,11 +117,16 @@ def iter_unread(stack: Stack, outcome: Outcome) -> Iterator[Outcome]:
         yield Outcome(UNKNOWN, reason, "Add an address of that server that works from here to monitoring_prometheus.")
 
 
-def _explain_silence(failure: Failure, *, is_watched: bool) -> Outcome:
+def _explain_silence(failure: Failure, *, is_watched: bool, has_our_rules: bool) -> Outcome:
     if isinstance(failure.dead, Monitor) and not is_watched:
         fix = f"Let a second Prometheus scrape this one, and {HEARTBEAT_FIX}."
         return Outcome(NOBODY, "no other Prometheus scrapes it, and no heartbeat stops", fix)
-    fix = "Add a rule. deploy_monitoring installs the collection's rules, unless its variables exclude them."
+    if failure.has_our_rule and not has_our_rules:
+        fix = "Run deploy_monitoring, which installs the collection's rules."
+    elif failure.rule:
+        return failure.unseen or Outcome(NOBODY, NO_RULE, f"Add an alert for: {failure.rule}")
+    else:
+        fix = "Run deploy_monitoring again. Its warnings name each alert that it does not install."
     interval = max((effect.target.interval for effect in failure.effects), default=0)
     if interval > 30:
         fix += f" Scrape every 10 s: at {interval:g} s, a rate over one minute has no result."

@@ -11,7 +11,7 @@ import ssl
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
-from urllib.parse import urlencode
+from urllib.parse import parse_qs, urlencode, urlsplit
 
 from ...base import durations
 from ...base.errors import AlertingError
@@ -46,6 +46,7 @@ _DATA = {
     "activeTargets": [
         {
             "labels": {str: str},
+            "discoveredLabels": {str: str},
             **dict.fromkeys(
                 ("scrapeInterval", "scrapeTimeout", "scrapePool", "scrapeUrl", "lastError", "lastScrape"), str
             ),
@@ -170,7 +171,8 @@ class ConfigStatus:
 class Target:
     """An active scrape target. `pool` is its job_name. `error` and `scraped_at` describe its last scrape.
 
-    The query of `url` may contain a secret. `interval` and `timeout` are in seconds.
+    The query of `url` may contain a secret. `interval` and `timeout` are in seconds. `discovery` is the kind of its
+    service discovery, such as ``consul``.
     """
 
     job: str
@@ -182,6 +184,12 @@ class Target:
     interval: float = 60
     timeout: float = 10
     labels: Mapping[str, str] = field(default_factory=dict, compare=False)
+    discovery: str = ""
+
+    @property
+    def probed_url(self) -> str:
+        """The address that blackbox_exporter checks, if this is a probe."""
+        return parse_qs(urlsplit(self.url).query).get("target", [self.instance])[0]
 
 
 class Sample(NamedTuple):
@@ -368,6 +376,7 @@ def _parse_target(target: Mapping[str, Any]) -> Target:
     error = re.sub(r'\?[^\s"]+', "", target.get("lastError") or "")
     scraped_at = _parse_timestamp(target.get("lastScrape")) or 0
     labels = target.get("labels") or {}
+    sources = (name.split("_")[3] for name in target.get("discoveredLabels") or {} if name.startswith("__meta_"))
     return Target(
         *_identify(labels),
         target.get("scrapePool") or "",
@@ -377,6 +386,7 @@ def _parse_target(target: Mapping[str, Any]) -> Target:
         interval=parse_duration(target.get("scrapeInterval") or "1m"),
         timeout=parse_duration(target.get("scrapeTimeout") or "10s"),
         labels=labels,
+        discovery=next(sources, ""),
     )
 
 
