@@ -323,7 +323,7 @@ def test_only_a_given_address_gets_the_password(servers, monkeypatch):
     send, logins = client.http_api.request, {}
 
     def record(method, url, *arguments, **options):
-        logins[url.partition("/api/")[0]] = "Authorization" in arguments[-1]
+        logins[url.partition("/api/")[0].removesuffix("/metrics")] = "Authorization" in arguments[-1]
         return send(method, url, *arguments, **options)
 
     monkeypatch.setattr(client.http_api, "request", record)
@@ -339,7 +339,7 @@ def test_playbook_without_an_inventory_prints_little_besides_its_report(servers,
     result = Playbook(variables, tmp_path / "run", None, name, use_defaults(tmp_path)).run()
     assert result.rc == 0, result.output
     assert count_other_lines(result.output, "(paged: ") <= 25, result.output
-    assert "Vault is sealed" in result.flat_output
+    assert "vault_sealed" in result.flat_output
 
 
 def test_playbook_on_a_host_without_pyyaml(servers, tmp_path):
@@ -363,7 +363,7 @@ def test_playbook_on_a_host_without_pyyaml(servers, tmp_path):
     result = playbook.run("-vvv", monitoring_assess_fail_on="unknown")
 
     assert result.rc == 2, result.output
-    assert "Vault is sealed" in result.flat_output, result.output
+    assert "not examined: vault_sealed" in result.flat_output, result.output
     record, page = ((playbook.cwd / f"monitoring-assessment.{kind}").read_text() for kind in ("json", "html"))
     assessment = json.loads(record)
     sealed, shipper = assessment["rows"]

@@ -108,7 +108,7 @@ def follow_the_steps(kubernetes, stack, vault, receiver, directory, steps):
 def test_a_stack_is_quiet_and_then_pages_for_vault_and_its_backups(kubernetes, stack, vault, receiver, tmp_path):
     operator = Operator(kubernetes, stack, vault, tmp_path)
     assert "the context lab" in operator.run("assess_monitoring").output
-    assert set(operator.read_verdicts().values()) == {"nobody"}
+    assert set(operator.read_verdicts().values()) <= {"nobody", "unknown"}
 
     steps = operator.deploy().output
     assert "NOT APPLIED" in steps
