@@ -5,17 +5,22 @@
 
 from __future__ import annotations
 
+import json
 import shlex
+import sys
 import time
 from contextlib import ExitStack
 
 import pytest
 import requests
+import yaml
+from ansible_collections.custodes.security_dr.plugins.filter.monitoring_rules import monitoring_rules
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.counters import read_counters
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.failures import ROWS
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.report import build_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from lab.alertmanager import Alertmanager
 from lab.exporter import Exporter
@@ -23,7 +28,7 @@ from lab.playbook import Playbook
 from lab.processes import wait_for
 from lab.prometheus import Prometheus
 from lab.receiver import HANG, Receiver
-from lab.watched import find_promtool, read_stack, write_rules
+from lab.watched import build_our_rules, find_promtool, read_stack, write_rules
 
 SKIPPED = [row.id for row in ROWS if row.id != "grafana_down"]
 
@@ -150,6 +155,65 @@ def test_alerts_during_a_test_are_not_inhibited_and_prove_no_hanging_hook(start)
     plan = test.plan(["pager"])
     test.run(plan, {}, 0)
     assert (plan[0]["result"], states) == ("inconclusive", {"active"})
+
+
+def test_the_printed_setting_closes_the_rows_of_a_critical_alert_and_of_a_warning(start, tmp_path):
+    team = start(has_heartbeat=False)
+    source = {"groups": [{**group, "interval": "3s"} for group in build_our_rules("mon-1")]}
+    jobs = {"grafana": "boards", "alertmanager": "core"}
+
+    def deploy(monitoring_rules_labels):
+        rules = monitoring_rules(source, ["grafana", "alertmanager"], "mon-1", jobs, monitoring_rules_labels)
+        write_rules(tmp_path / "rules.yml", rules["groups"])
+        team.prometheus.kill()
+        team.prometheus.start()
+        skipped = set(SKIPPED) - {"target_vanishes"}
+        return build_report(assess(read_stack(team.prometheus.url), find_promtool(), skipped)).rows
+
+    unrouted = [row for row in deploy({}) if "notifies nobody" in row.evidence.seen]
+    assert len({row.title for row in unrouted}) == 2
+    (setting,) = {row.fix.command for row in unrouted}
+    rows = deploy(**yaml.safe_load(setting))
+    assert {row.verdict.text for row in rows} == {"paged"}, rows
+
+
+def test_a_route_without_groups_and_with_two_receivers_is_announced(tmp_path):
+    with Receiver() as hooks, ExitStack() as stack:
+        hooks.answer("chat", body={"ok": True})
+        receivers = [
+            {"name": "chat", "slack_configs": [{"api_url": f"{hooks.http}/chat"}]},
+            {"name": "pager", "webhook_configs": [{"url": f"{hooks.http}/pager"}]},
+        ]
+        routes = [{"continue": True}, {"match_re": {"team": "db|web"}, "receiver": "pager"}]
+        route = {"receiver": "chat", "group_interval": "10s", "routes": routes}
+        server = Alertmanager(tmp_path, "", {"route": route, "receivers": receivers})
+        stack.callback(server.kill)
+        server.start()
+        test = DeliveryTest(Http(server.url), server.url)
+        _chat, pager = plan = test.plan(["pager"])
+        assert "chat, pager" in pager["detail"]
+        assert "10 s" in pager["detail"]
+        test.run(plan, {}, 0)
+        assert pager["result"] == "accepted"
+        wait_for("the resolution", lambda: hooks.arrived("pager")[-1].body["status"] == "resolved", 30)
+
+
+@pytest.mark.extra
+def test_the_playbook_finds_the_alertmanager_by_a_group_or_by_its_address(start, tmp_path):
+    team = start(has_heartbeat=False)
+    password = "word-5c1d0e7a9b"
+    for group, variables in {
+        "alertmanager": {"alertmanager_routes_url": team.url, "monitoring_prometheus": team.hooks.http},
+        "prometheus": {"monitoring_rules_url": team.prometheus.url},
+        "other": {"monitoring_alertmanager": team.url, "monitoring_username": "ada", "monitoring_password": password},
+    }.items():
+        host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
+        inventory = tmp_path / f"{group}.json"
+        inventory.write_text(json.dumps({"all": {"vars": variables}, group: {"hosts": {"mon-1": host}}}))
+        result = Playbook({}, tmp_path / f"run-{group}", inventory, "playbooks/test_alert_delivery.yml").run("-Cvvv")
+        assert result.rc == 0, result.output
+        assert "pager (webhook): planned" in result.output
+        assert password not in result.output
 
 
 def test_a_simulated_query_frontend_gets_a_clear_message():

@@ -51,7 +51,7 @@ def _choose_change(config: Mapping[str, Any], labels: Labels) -> Labels:
 
 def _is_allowed(change: Labels) -> bool:
     try:
-        check_labels({name: value for name, value in change.items() if name != "severity"})
+        check_labels(change, allowed=["severity"])
     except AlertingError:
         return False
     return all(change.values())
