@@ -111,8 +111,12 @@ def assess(hosts, is_troubled=False):
             [*command, "custodes.security_dr.assess_monitoring"], {"ANSIBLE_CONFIG": str(ROOT / "ansible.cfg")}
         )
         rows = json.loads(Path(directory, "monitoring-assessment.json").read_text())["rows"]
-    expected = "nobody" if is_troubled else "paged"
-    if others := [case for row in rows for case in row["cases"] if case["verdict"] != expected]:
+    cases = [case for row in rows for case in row["cases"]]
+    if is_troubled:
+        others = [case for case in cases if not case["fix"].startswith("Add a route")]
+    else:
+        others = [case for case in cases if case["verdict"] != "paged"]
+    if others:
         raise LabError(f"The assessment has unexpected verdicts: {others}")
     return result
 

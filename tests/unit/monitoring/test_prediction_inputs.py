@@ -10,12 +10,14 @@ from datetime import datetime
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import Route
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.time_intervals import (
+    find_wait,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.expressions import (
     find_inputs,
     move_clock,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.relabeling import relabel
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.time_intervals import find_wait
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.matchers import (
     Matcher,
     format_selector,

@@ -10,10 +10,10 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ...base.errors import AlertingError
-from ..assessment.time_intervals import find_wait
 from ..prometheus.matchers import Labels, matches
 from .own import HEARTBEAT_ALERTS
 from .routing import Route, iter_label_changes, iter_matchers, route_alert
+from .time_intervals import find_wait
 
 ALERT_NAME = "DeliveryTest"
 _MAX_HOLD_SECONDS = 600

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from ..prometheus.matchers import Labels, matches, parse_matchers
 from .names import COMMON_NAMES, COMPONENTS, DISTINCT_NAMES
 
 _TESTS = "DR_DRILL_TEST|DeliveryTest"
@@ -21,3 +22,8 @@ OTHER_ALERTS = (
     (f'alertname!~"{COMMON_NAMES}|{_TESTS}|{DISTINCT_NAMES}"',),
 )
 """Each other alert matches exactly one of these."""
+
+
+def is_ours(labels: Labels) -> bool:
+    """Return whether these labels are those of an alert of the collection."""
+    return any(matches(parse_matchers(",".join(texts)), labels) for texts in COLLECTION_ALERTS)

@@ -14,15 +14,15 @@ from ...base.errors import AlertingError
 from ...base.times import format_time, parse_exact_time
 from ..alertmanager.own import HEARTBEAT_ALERTS
 from ..alertmanager.routing import Route, iter_matchers, iter_silence_matchers, list_ordinary_receivers, route_alert
+from ..alertmanager.time_intervals import find_wait
 from ..prometheus.matchers import Labels, matches
-from .failures import Failure
+from .forms import Failure
 from .outcomes import LATE, NOBODY, PAGED, UNKNOWN, Outcome, format_bound
 from .receivers import Health, Receivers
 from .relabeling import relabel
 from .rulebook import LoadedRule
 from .simulation import Firing
 from .stack import Monitor, Notifier, Server, Stack
-from .time_intervals import find_wait
 from .unrouted import find_route_fix
 
 HEARTBEAT_FIX = (

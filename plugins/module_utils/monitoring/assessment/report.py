@@ -17,6 +17,7 @@ from .unrouted import SETTING
 NAME = "monitoring-assessment"
 SCALE = Scale({PAGED: Level.GOOD, LATE: Level.DOUBTFUL, UNKNOWN: Level.DOUBTFUL, NOBODY: Level.BAD})
 _PREDICTION = "This is a prediction from the present rules, series and routes. To prove it, see docs/guides/drills.md."
+_REFERENCE = "docs/reference/monitoring-assessment.md"
 _HEADLINES = {
     PAGED: "Each examined failure would page in time",
     LATE: "Some pages would be late",
@@ -66,6 +67,7 @@ def build_report(
         attention=[Notice(text) for text in (*warnings, *assessment["notes"])],
         sections=[
             Section("Failures", SCALE.sort(rows), _describe_missing(missing)),
+            Section("Receivers", (), _describe_receivers(found)),
             Section("Alerts without any of these failures", (), standing),
         ],
         next_steps=next_steps,
@@ -81,9 +83,16 @@ def _is_unproven(case: Record) -> bool:
     return bool(case.get("receiver")) and not case.get("is_receiver_proven")
 
 
+def _describe_receivers(rows: Sequence[Record]) -> list[Notice]:
+    """Return the evidence that the rows share. A row with a failing receiver has it as its reason."""
+    cases = [case for row in rows for case in row["cases"] if case["verdict"] in (PAGED, LATE)]
+    texts = {f"{case['receiver']}: {case['receiver_evidence']}" for case in cases if case.get("receiver_evidence")}
+    return list(map(Notice, sorted(texts)))
+
+
 def _describe_missing(rows: Sequence[Record]) -> list[Notice]:
     names = ", ".join(row["id"] for row in rows)
-    text = f"Not found, so not examined: {names}. If you have such a system, the JSON has the fix for its row."
+    text = f"Not found, so not examined: {names}. If you have such a system, see {_REFERENCE}."
     return [Notice(text)] if rows else []
 
 
@@ -126,8 +135,6 @@ def _iter_rows(row: Record) -> Iterator[Row]:
         details = [f"Affects {subjects}."] if len(cases) < total else []
         if worst["verdict"] in (PAGED, LATE):
             aside = "receiver unproven" if any(map(_is_unproven, cases)) else ""
-            known = [case for case in cases if case.get("receiver_evidence")]
-            details += sorted({f"Receiver {case['receiver']}: {case['receiver_evidence']}" for case in known})
         # A setting gets its own line, so that it can be pasted.
         advice, name, value = worst["fix"].partition(SETTING)
         fix = Fix(advice.strip(), name + value)

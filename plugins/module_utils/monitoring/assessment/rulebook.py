@@ -11,8 +11,8 @@ from functools import cached_property
 from typing import Any
 
 from ...base.errors import AlertingError
-from ..alerts.origin import COLLECTION_ALERTS
-from ..prometheus.matchers import Labels, matches, parse_matchers
+from ..alerts.origin import is_ours
+from ..prometheus.matchers import Labels, matches
 from .expressions import Inputs, Selector, find_inputs
 
 
@@ -41,8 +41,7 @@ class LoadedRule:
     @property
     def is_ours(self) -> bool:
         """Return whether this is an alert of the collection."""
-        labels = {**self.labels, "alertname": self.name}
-        return any(matches(parse_matchers(",".join(matchers)), labels) for matchers in COLLECTION_ALERTS)
+        return is_ours({**self.labels, "alertname": self.name})
 
     @cached_property
     def reads_everything(self) -> bool:

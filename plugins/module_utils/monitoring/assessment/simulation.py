@@ -74,6 +74,7 @@ class Simulation:
             for rule in monitor.rulebook.find_affected(copier.list_changed(effect)):
                 self._targets.setdefault(rule, set()).add(effect.target)
         self._open = [rule for rule in monitor.rulebook.rules if rule.is_alert and rule in self._targets]
+        self._horizon = 0.0
         self._screened: set[tuple[LoadedRule, object]] = set()
         self.firings: list[Firing] = []
         self.doubts: list[str] = []
@@ -81,6 +82,9 @@ class Simulation:
 
     def advance(self, horizon: float) -> None:
         """Add the alerts whose condition is met within `horizon` seconds."""
+        if self._horizon:
+            self._open = [alert for alert in self._open if self._may_fire_after(alert, self._horizon)]
+        self._horizon = horizon
         candidates: dict[LoadedRule, float] = {}
         instances = {effect.target.instance for effect in self._effects}
         self.standing.difference_update(self._open)
@@ -97,7 +101,6 @@ class Simulation:
                 self.firings += self._confirm(alert, seconds)
             except AlertingError as error:
                 self._give_up(alert, error)
-        self._open = [alert for alert in self._open if self._may_fire_after(alert, horizon)]
 
     def _may_fire_after(self, alert: LoadedRule, horizon: float) -> bool:
         """Return whether the result of a rule can still change. Most rules need only the first horizon."""

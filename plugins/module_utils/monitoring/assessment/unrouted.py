@@ -12,9 +12,9 @@ from typing import Any
 
 from ...base.errors import AlertingError
 from ..alertmanager.routing import Route, iter_label_changes, route_alert
-from ..alerts.origin import COLLECTION_ALERTS
+from ..alerts.origin import is_ours
 from ..alerts.rules import check_labels
-from ..prometheus.matchers import Labels, matches, parse_matchers
+from ..prometheus.matchers import Labels
 
 SETTING = "monitoring_rules_labels: "
 _URGENT = re.compile(r"page|crit|on.?call|urgent|high|opsgenie|victorops|\b(p|sev)[01]\b", re.IGNORECASE)
@@ -22,9 +22,8 @@ _URGENT = re.compile(r"page|crit|on.?call|urgent|high|opsgenie|victorops|\b(p|se
 
 def find_route_fix(config: Mapping[str, Any], labels: Labels) -> str:
     """Return the next step for an alert with these labels at an Alertmanager. Raises AlertingError."""
-    is_ours = any(matches(parse_matchers(",".join(texts)), labels) for texts in COLLECTION_ALERTS)
     # A setting that needs none of this alert's labels is the same in all rows.
-    for start in ({"alertname": "Other"}, labels) if is_ours else ():
+    for start in ({"alertname": "Other"}, labels) if is_ours(labels) else ():
         changes = {level: _choose_change(config, {**start, "severity": level}) for level in ("critical", "warning")}
         if _list_routes(config, {**labels, **changes.get(labels.get("severity", ""), {})}):
             return _describe_setting(config, start, changes)

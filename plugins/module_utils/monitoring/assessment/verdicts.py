@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator, Sequence
 
 from ...base.errors import AlertingError
+from ..prometheus.matchers import Labels
 from .delivery import HEARTBEAT_FIX, Delivery
 from .forms import Failure
 from .outcomes import LATE, NO_RULE, NOBODY, PAGED, UNKNOWN, Outcome, choose_best
@@ -36,6 +37,7 @@ class Judge:
         self._ends_at = time.monotonic() + MAX_SECONDS
         rule_sets = {frozenset(rule.expression for rule in monitor.rulebook.rules) for monitor in stack.monitors}
         self._are_replicas = len(rule_sets) == 1
+        self._setups = {monitor: _describe_setup(monitor) for monitor in stack.monitors}
         self._has_our_rules = any(rule.is_ours for monitor in stack.monitors for rule in monitor.rulebook.rules)
         played = [failure.take(form) for failure in failures for form in failure.forms]
         failing = {effect.target for failure in played for effect in failure.effects + failure.perhaps}
@@ -53,12 +55,18 @@ class Judge:
         except AlertingError as error:
             return Outcome(UNKNOWN, str(error))
 
-    def _play(self, failure: Failure, effects: Sequence[Effect]) -> Outcome:
-        simulations = []
+    def _iter_simulations(self, failure: Failure, effects: Sequence[Effect]) -> Iterator[Simulation]:
+        """Yield the failure on each server that sees it. Of equal servers, the first stands for all."""
+        played = []
         for monitor in self._stack.monitors:
             own = [effect for effect in effects if effect.monitor is monitor]
-            if own and monitor is not failure.dead:
-                simulations.append(Simulation(monitor, self._copiers[monitor], self._promtools[monitor], own))
+            key = (self._setups[monitor], [effect.selector for effect in own])
+            if own and monitor is not failure.dead and key not in played:
+                played.append(key)
+                yield Simulation(monitor, self._copiers[monitor], self._promtools[monitor], own)
+
+    def _play(self, failure: Failure, effects: Sequence[Effect]) -> Outcome:
+        simulations = list(self._iter_simulations(failure, effects))
         silence = _explain_silence(failure, is_watched=bool(simulations), has_our_rules=self._has_our_rules)
         best = silence
         for horizon in list_horizons(failure.horizon):
@@ -67,7 +75,8 @@ class Judge:
             for simulation in simulations:
                 simulation.advance(horizon)
                 outcomes = list(self._delivery.follow(failure, [one for run in simulations for one in run.firings]))
-                outcomes += [Outcome(UNKNOWN, doubt) for run in simulations for doubt in run.doubts]
+                fix = choose_best(outcomes).fix if outcomes else ""
+                outcomes += [Outcome(UNKNOWN, doubt, fix) for run in simulations for doubt in run.doubts]
                 best = choose_best(outcomes or [silence])
                 # Only a server with other rules could add an alert that inhibits this page.
                 if best.verdict == PAGED and self._are_replicas:
@@ -91,6 +100,21 @@ class Judge:
             if possible.verdict != NOBODY:
                 yield Outcome(UNKNOWN, f"only if {failure.condition}: {possible.reason}", outcome.fix)
         yield from iter_unread(self._stack, outcome)
+
+
+def _describe_setup(monitor: Monitor) -> object:
+    """Return all that decides the pages of a server, except the labels that name it."""
+
+    def omit_name(labels: Labels) -> Labels:
+        return {name: value for name, value in labels.items() if name != "prometheus" and "replica" not in name}
+
+    rules = [
+        (rule.name, rule.expression, rule.duration, rule.interval, rule.error, omit_name(rule.labels))
+        for rule in monitor.rulebook.rules
+    ]
+    targets = {key: (target.interval, target.labels) for key, target in monitor.targets.items()}
+    external_labels = omit_name(get_external_labels(monitor.config))
+    return rules, targets, external_labels, monitor.config.get("alerting"), monitor.link_problems
 
 
 def _combine(failure: Failure, outcomes: Sequence[Outcome]) -> Outcome:
@@ -126,7 +150,7 @@ def _explain_silence(failure: Failure, *, is_watched: bool, has_our_rules: bool)
     elif failure.rule:
         return failure.unseen or Outcome(NOBODY, NO_RULE, f"Add an alert for: {failure.rule}")
     else:
-        fix = "Run deploy_monitoring again. Its warnings name each alert that it does not install."
+        fix = "Run deploy_monitoring again. If it warns that it does not install an alert, follow that warning."
     interval = max((effect.target.interval for effect in failure.effects), default=0)
     if interval > 30:
         fix += f" Scrape every 10 s: at {interval:g} s, a rate over one minute has no result."

@@ -15,7 +15,7 @@ from typing import Any, Optional
 from zoneinfo import ZoneInfo
 
 from ...base.errors import AlertingError
-from ..alertmanager.routing import Route
+from .routing import Route
 
 _WEEKDAYS = ("sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday")
 _WEEK = 7 * 86400
