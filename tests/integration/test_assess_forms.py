@@ -33,6 +33,7 @@ HEALTH = "https://vault.example.com/v1/sys/health"
 
 
 def simulate(path):
+    assert "/v1/sys/metrics" in path
     job, number = re.match(r"/(\w+)/(\d)", path).groups()
     if "target=" in path:
         return "probe_success 1\nprobe_http_status_code 200\n"
@@ -58,7 +59,10 @@ def stack(tmp_path_factory):
 
         def build_job(name, count=3, **labels):
             groups = [
-                {"targets": [address], "labels": {"__metrics_path__": f"/{name}/{n}", "__param_scraper": "1", **labels}}
+                {
+                    "targets": [address],
+                    "labels": {"__metrics_path__": f"/{name}/{n}/v1/sys/metrics", "__param_scraper": "1", **labels},
+                }
                 for n, address in enumerate(addresses[:count])
             ]
             return {"static_configs": groups}

@@ -58,7 +58,7 @@ class Setup(NamedTuple):
     receiver: str = "working"
 
 
-OURS = (Setup("30s", "open", "ours"), Setup("24h", "token", "ours"))
+ALWAYS_PAGED = (Setup("30s", "open", "ours"), Setup("24h", "token", "ours"), Setup("30s", "token", "up"))
 FIXED = (
     Setup("30s", "open", "zero"),
     Setup("24h", "open", "named zero"),
@@ -66,7 +66,7 @@ FIXED = (
     Setup("24h", "probed balancer", "probe"),
     Setup("24h", "catalog", "up"),
     Setup("30s", "open", "not one", "refusing beside a heartbeat"),
-    *OURS,
+    *ALWAYS_PAGED,
 )
 
 
@@ -175,16 +175,15 @@ def test_no_verdict_contradicts_the_receiver(lab, tmp_path):
                 vault.unseal()
             wait_for_health()
             since = time.time()
-            for vault in vaults.values():
-                vault.fail(failure)
+            victims = {address for vault in vaults.values() for address in vault.fail(failure)}
             for setup, team in teams.items():
                 wait_for("the end of the objective", partial(team.has_scraped_after, since + OBJECTIVE), 2 * OBJECTIVE)
-                cases, was_paged = predictions[setup][row], team.was_paged(since)
-                line = f"{failure}, {', '.join(setup)}: page {was_paged}, {cases[0]['verdict']}: {cases[0]['reason']}"
+                cases = predictions[setup][row]
+                case = next((one for one in cases if victims.intersection(one.get("targets", ()))), cases[0])
+                verdict, was_paged = case["verdict"], team.was_paged(since)
+                line = f"{failure}, {', '.join(setup)}: page {was_paged}, {verdict}: {case['reason']}"
                 sys.stdout.write(f"{line}\n")
-                # A row has the verdict of its worst node, and this failure has hit only one of them.
-                verdicts = {case["verdict"] for case in cases}
-                is_contradicted = verdicts == {"nobody" if was_paged else "paged"}
-                if is_contradicted or (setup in OURS and verdicts != {"paged"}):
+                is_contradicted = verdict == ("nobody" if was_paged else "paged")
+                if is_contradicted or (setup in ALWAYS_PAGED and cases[0]["verdict"] != "paged"):
                     wrong.append(line)
     assert not wrong, "\n".join(wrong)

@@ -47,7 +47,7 @@ class ScrapedVault:
         self._register(cluster.nodes)
 
     def fail(self, failure):
-        """Seal the leader, because a standby refuses that. Restart or stop a standby."""
+        """Seal the leader, because a standby refuses that. Restart or stop a standby. Return its addresses."""
         victim = self.cluster.wait_active()
         if failure == "seal":
             self.cluster.client(victim).sys.seal()
@@ -57,6 +57,8 @@ class ScrapedVault:
         if failure == "restart":
             victim.start()
         self._register([node for node in self.cluster.nodes if node is not victim])
+        ports = victim.port, self.closed_ports[self.cluster.nodes.index(victim)]
+        return {f"127.0.0.1:{port}" for port in ports}
 
     def unseal(self):
         self.cluster.unseal_all()

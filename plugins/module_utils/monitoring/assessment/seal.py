@@ -17,6 +17,7 @@ import math
 import re
 from collections.abc import Sequence
 from typing import Optional
+from urllib.parse import urlsplit
 
 from ...base.errors import AlertingError
 from ..prometheus.api import Http
@@ -130,9 +131,10 @@ def _ask_listener(estate: Estate, view: View) -> Optional[bool]:
     """Return whether the listener refuses a scrape without a token, or None if it does not answer from here."""
     if estate.stack.pods or view.target.discovery == "kubernetes":
         return None
+    url = urlsplit(view.monitor.resolve(view.target.url))
     try:
-        http = Http(view.monitor.resolve(view.target.url), timeout=2, server_name="Vault", context=estate.stack.context)
-        status, body = http("GET", "?format=prometheus")
+        http = Http(f"{url.scheme}://{url.netloc}", timeout=2, server_name="Vault", context=estate.stack.context)
+        status, body = http("GET", f"{url.path}?format=prometheus")
     except AlertingError:
         return None
     if "core_unsealed" in body:
