@@ -28,7 +28,8 @@ GROUPS = {
 NOT_VARIABLES = {
     "inventory groups": "vault_site_b dr_drill_controller",
     "options and fields": "vault_pki vault_transit vault_version vault_region vault_name vault_token",
-    "metrics of Vault, and rows": "vault_core_active vault_autopilot_failure_tolerance vault_sealed vault_down",
+    "metrics of Vault": "vault_core_active vault_core_unsealed vault_autopilot_failure_tolerance",
+    "rows of an assessment": "vault_sealed vault_down",
     "options of a drill": "vault_unreachable vault_hosts host_detection_host host_detection_receiver",
     "tables of nftables, and labels": "custodes_fence custodes_clients custodes_rule custodes_unparsed",
     "earlier metrics": "host_detection_blind",

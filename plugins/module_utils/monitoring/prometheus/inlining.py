@@ -15,7 +15,7 @@ from .matchers import BRACES, Matcher, parse_matchers
 _RECORDED = re.compile(
     rf"(?P<name>\bsecurity:[\w:]+)(?P<matchers>{BRACES})?(?P<range> ?\[\w+\])?(?P<offset> offset \w+)?"
 )
-_MARK = "custodes_match"
+_MARK = "is_inlined_match"
 
 
 def inline_records(expression: str, records: Sequence[Mapping[str, Any]]) -> str:
