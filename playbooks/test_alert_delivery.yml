@@ -94,7 +94,7 @@
           when: not alert_delivery_confirm | default(false) | bool
           register: __alert_delivery_answer
 
-        - name: Fail without confirmation
+        - name: Check the confirmation
           ansible.builtin.assert:
             that: alert_delivery_confirm | default(false) | bool or __alert_delivery_answer.user_input | default('') == 'yes'
             fail_msg: The test was not confirmed. No alert was sent. Type yes, or set alert_delivery_confirm=true.
@@ -108,11 +108,11 @@
           loop_control:
             label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
           register: __alert_delivery_result
-
+      always:
         - name: Show the result for each receiver
           ansible.builtin.debug:
-            msg: "{{ __alert_delivery_result.results[item].summary }}"
-          loop: "{{ range(__alert_delivery_urls | length) | list }}"
+            msg: "{{ __alert_delivery_result.results[item].summary | default([]) }}"
+          loop: "{{ range(__alert_delivery_result.results | default([]) | length) | list }}"
           loop_control:
             label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
 

@@ -72,6 +72,8 @@ def stack(tmp_path_factory):
         for name in ("needless", "closed", "unreachable"):
             jobs[name] = {**build_job(name), "authorization": {"credentials": "token"}}
         jobs["dns"] = build_job("dns", __meta_dns_name="vault.service.consul")
+        jobs["http"] = build_job("http", __meta_netbox_name="vault", __meta_url="https://netbox.example.com")
+        jobs["file"] = build_job("file", __meta_filepath="/etc/prometheus/vault.json")
         jobs["balancer"] = build_job("balancer", 1, __param_target=HEALTH, instance="secrets")
         jobs["web"] = build_job("web", 1, __param_target="https://grafana.example.com", instance="boards")
         alertmanager = Alertmanager(directory, f"{servers.enter_context(Receiver()).http}/pager")
@@ -85,10 +87,11 @@ def stack(tmp_path_factory):
         yield read_stack(prometheus.url)
 
 
-def predict(stack, jobs, row, expression, duration=30, **changes):
+def predict(stack, jobs, row, expression, duration=30, labels=None, **changes):
     (monitor,) = stack.monitors
     instances = {kind: {one for one in found if one[0] in jobs} for kind, found in monitor.systems.instances.items()}
-    rules = Rulebook([{"interval": 5, "rules": [{"name": "Mine", "query": expression, "duration": duration}]}])
+    rule = {"name": "Mine", "query": expression, "duration": duration, "labels": labels}
+    rules = Rulebook([{"interval": 5, "rules": [rule]}])
     stack = copy.copy(stack)
     stack.monitors = [replace(monitor, systems=Systems(instances), rulebook=rules, **changes)]
     (result,) = assess(stack, find_promtool(), [other.id for other in ROWS if other.id != row])["rows"]
@@ -107,6 +110,8 @@ def predict(stack, jobs, row, expression, duration=30, **changes):
         ("closed", SEALED, "vault_core_unsealed == 0", "nobody", ""),
         ("unreachable", SEALED, "up == 0", "unknown", "unauthenticated_metrics_access"),
         ("dns", DOWN, "up == 0", "unknown", "drops the target"),
+        ("http", DOWN, "up == 0", "unknown", "(http) drops the target"),
+        ("file", SEALED, "last_over_time(vault_core_unsealed[1h]) == 0", "unknown", "(file) drops the target"),
         ("single", DOWN, "up == 0", "paged", ""),
         ("leader", DOWN, "up == 0", "nobody", "one address of 3 nodes"),
         ("balancer", DOWN, "probe_success == 0", "unknown", "one address"),
@@ -119,6 +124,14 @@ def test_verdict(stack, jobs, row, expression, verdict, words):
     case = predict(stack, jobs.split(), row, expression)
     assert case.verdict == verdict, case
     assert words in case.reason
+
+
+@pytest.mark.parametrize(
+    ("expression", "duration", "verdict"),
+    [("up == 0", 30, "paged"), ("scrape_duration_seconds and up == 0", 30, "unknown"), ("up < 1", 0, "paged")],
+)
+def test_a_label_with_a_changing_value_can_keep_an_alert_pending(stack, expression, duration, verdict):
+    assert predict(stack, ["open"], DOWN, expression, duration, {"value": "{{ $value }}"}).verdict == verdict
 
 
 def test_a_job_in_another_file_may_send_a_token(stack):

@@ -47,7 +47,7 @@ METRIC_RULES = {
     "fewer": ("count(max by (instance) (vault_core_unsealed) == 1) == 2", "30s"),
 }
 PROBE_RULES = {"probe": ("probe_success == 0", "30s"), "status": ("probe_http_status_code == 503", "30s")}
-OUR_ALERTS = ("VaultDown", "VaultSealed")
+OUR_ALERTS = ("VaultDown", "VaultSealed", "MonitoringTargetVanished")
 RECEIVERS = ("working", "working", "working", "unused", "refusing", "refusing beside a heartbeat")
 
 
@@ -58,7 +58,12 @@ class Setup(NamedTuple):
     receiver: str = "working"
 
 
-ALWAYS_PAGED = (Setup("30s", "open", "ours"), Setup("24h", "token", "ours"), Setup("30s", "token", "up"))
+ALWAYS_PAGED = (
+    Setup("30s", "open", "ours"),
+    Setup("24h", "catalog", "ours"),
+    Setup("24h", "token", "ours"),
+    Setup("30s", "token", "up"),
+)
 FIXED = (
     Setup("30s", "open", "zero"),
     Setup("24h", "open", "named zero"),

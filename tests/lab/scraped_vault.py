@@ -96,12 +96,11 @@ class ScrapedVault:
         if "token" in scrape:
             job["authorization"] = {"credentials_file": str(self.cluster.root_token_file)}
         if scrape == "catalog":
-            healthy = {"source_labels": ["__meta_consul_health"], "regex": "passing", "action": "keep"}
-            return {**job, "file_sd_configs": [{"files": [str(self._catalog)]}], "relabel_configs": [healthy]}
+            return {**job, "file_sd_configs": [{"files": [str(self._catalog)]}]}
         return {**job, "static_configs": [{"targets": targets}]}
 
     def _register(self, nodes):
-        entry = {"targets": [f"127.0.0.1:{node.port}" for node in nodes], "labels": {"__meta_consul_health": "passing"}}
+        entry = {"targets": [f"127.0.0.1:{node.port}" for node in nodes]}
         draft = self._catalog.with_suffix(".new")
         draft.write_text(json.dumps([entry]))
         draft.replace(self._catalog)

@@ -19,8 +19,10 @@ from .outcomes import UNKNOWN, Outcome
 from .series import Effect
 from .stack import Server
 
-_REGISTRIES = ("consul", "dns", "docker", "dockerswarm", "eureka", "marathon", "nerve", "nomad", "serverset")
+_REGISTRIES = ("consul", "docker", "dockerswarm", "eureka", "marathon", "nerve", "nomad", "serverset")
 """These service discoveries can drop a process that has ended. The others list hosts or pods, which stay."""
+_OPAQUE = ("dns", "file", "http")
+"""Another program chooses the targets of these, such as consul-template, and may list only the healthy ones."""
 _SELECTS_BY_HEALTH = re.compile(r"__meta_\w+_(ready|health|active|sealed)\b|__meta_consul_tags|(tags|filter):")
 
 
@@ -130,7 +132,7 @@ def needs_health(view: View) -> bool:
     """Return whether the service discovery may list a target only while it is healthy, or while it leads."""
     target = view.target
     if target.discovery not in ("consul", "kubernetes"):
-        return target.discovery == "dns"
+        return target.discovery in _OPAQUE
     job = view.monitor.pools.get(target.pool)
     follows_role = target.labels.get("service", target.job).endswith(("-active", "-standby"))
     return job is None or follows_role or bool(_SELECTS_BY_HEALTH.search(job))

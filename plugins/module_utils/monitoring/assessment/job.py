@@ -89,13 +89,13 @@ def _describe_row(row: Row, failures: Sequence[Failure], outcomes: Sequence[Outc
 
 
 def _iter_standing(stack: Stack, delivery: Delivery) -> Iterator[dict[str, Any]]:
-    """Yield the alerts that fire or are pending without any failure. A heartbeat counts only if it pages."""
+    """Yield the alerts that fire or are pending without any failure, except a heartbeat that reaches only a switch."""
     groups: dict[tuple[str, str], tuple[set[str], set[str]]] = {}
     for monitor in stack.monitors:
         for rule, alert in monitor.rulebook.list_active():
             try:
                 receivers = delivery.list_receivers(monitor, alert["labels"])
-                if is_heartbeat(rule) and receivers <= delivery.list_heartbeat_receivers():
+                if is_heartbeat(rule) and receivers and receivers <= delivery.list_heartbeat_receivers():
                     continue
             except AlertingError:
                 receivers = {UNKNOWN}

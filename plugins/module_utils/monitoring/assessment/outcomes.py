@@ -11,6 +11,7 @@ from typing import NamedTuple, Optional
 
 PAGED, LATE, UNKNOWN, NOBODY = VERDICTS = ("paged", "late", "unknown", "nobody")
 """From the best to the worst."""
+DEPLOY = "Run deploy_monitoring, which installs the collection's rules."
 NOT_SCRAPED, NO_RULE = "it is not scraped", "no rule fires"
 
 

@@ -11,7 +11,7 @@ from typing import Any, Optional
 from ...report.commands import format_playbooks
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
 from ...report.repeats import share_causes
-from .outcomes import LATE, NO_RULE, NOBODY, NOT_SCRAPED, PAGED, UNKNOWN
+from .outcomes import DEPLOY, LATE, NO_RULE, NOBODY, NOT_SCRAPED, PAGED, UNKNOWN
 from .unrouted import SETTING
 
 NAME = "monitoring-assessment"
@@ -52,11 +52,12 @@ def build_report(
         summary += f"; not found: {len(missing)}"
     if assessment["skipped"]:
         summary += f"; skipped: {', '.join(assessment['skipped'])}"
-    rows = [shown for row in found for shown in _iter_rows(row)]
+    deployment = _build_deployment(inventory, access.get("monitoring_kubernetes", ""))
+    rows = [shown for row in found for shown in _iter_rows(row, deployment)]
     standing = [Notice(_describe_standing(alert)) for alert in assessment["standing"]]
     next_steps = [Fix(_PREDICTION)]
-    if any("deploy_monitoring" in row.fix.advice for row in rows):
-        next_steps.insert(0, _build_deployment(inventory, access.get("monitoring_kubernetes", "")))
+    if any("run deploy_monitoring" in row.fix.advice.lower() for row in rows):
+        next_steps.insert(0, deployment)
     if unproven:
         next_steps.insert(0, _build_test(unproven, inventory, access))
     report = Report(
@@ -106,9 +107,9 @@ def _build_test(receivers: Sequence[str], inventory: Sequence[str], access: Mapp
 def _build_deployment(inventory: Sequence[str], namespace: str) -> Fix:
     if namespace:
         command = format_playbooks("deploy_monitoring", inventory=inventory, monitoring_kubernetes=namespace)
-        return Fix("To install the collection's rules, run:", command)
+        return Fix("To install or update the collection's rules, run:", command)
     command = format_playbooks("deploy_monitoring", inventory=inventory or ["inventory"])
-    return Fix("To install the collection's rules on the inventory group prometheus, run:", command)
+    return Fix("To install or update the collection's rules on the inventory group prometheus, run:", command)
 
 
 def _name_some(names: list[str]) -> str:
@@ -116,7 +117,7 @@ def _name_some(names: list[str]) -> str:
     return f"{shown} and {len(names) - _MAX_NAMES} more" if len(names) > _MAX_NAMES else shown
 
 
-def _iter_rows(row: Record) -> Iterator[Row]:
+def _iter_rows(row: Record, deployment: Fix) -> Iterator[Row]:
     """Yield each gap once, or else the slowest page. A gap names its subjects, unless all cases have it."""
     gaps: dict[tuple[str, str], list[Record]] = {}
     for case in row["cases"]:
@@ -137,7 +138,7 @@ def _iter_rows(row: Record) -> Iterator[Row]:
             aside = "receiver unproven" if any(map(_is_unproven, cases)) else ""
         # A setting gets its own line, so that it can be pasted.
         advice, name, value = worst["fix"].partition(SETTING)
-        fix = Fix(advice.strip(), name + value)
+        fix = deployment if advice == DEPLOY else Fix(advice.strip(), name + value)
         members = targets if len(targets) > _MAX_NAMES else ()
         yield Row(row["title"], SCALE.get(worst["verdict"]), evidence, fix, aside, details, members=members)
 

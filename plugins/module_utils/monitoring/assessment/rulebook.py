@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -37,6 +38,14 @@ class LoadedRule:
     def output(self) -> Labels:
         """Return the labels that all series of this rule have."""
         return {"__name__": "ALERTS", "alertname": self.name} if self.is_alert else {"__name__": self.name}
+
+    @property
+    def may_never_fire(self) -> bool:
+        """Return whether a label may change at each evaluation. That makes a new alert, whose `for` begins again."""
+        has_value = any(re.search(r"\{\{.*(?:\$value|\.Value|\bquery\b)", text) for text in self.labels.values())
+        has_filter = re.search(r"\b(?:and|or|unless)\b", self.expression)
+        is_constant = re.search(r"== ?[\d.]+\Z", self.expression) and not has_filter
+        return bool(self.duration) and has_value and not is_constant
 
     @property
     def is_ours(self) -> bool:

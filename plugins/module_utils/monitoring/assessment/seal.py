@@ -38,7 +38,7 @@ _SHORT_RETENTION = 30
 """Seconds, as in HashiCorp's examples. The default is a day."""
 _RETENTIONS = (3600, 1200, 600, 300, 180, 120, 60)
 
-_NEEDS_TOKEN = Condition("listener", "the listener needs the scrape's token, so that the scrape fails")
+_NEEDS_TOKEN = Condition("listener", "the listener needs the scrape's token, which could not be tested from here")
 _IGNORES_TOKEN = Condition("listener", "the listener has unauthenticated_metrics_access, so that up stays 1")
 _WHILE_RUNNING = Condition("start", "the running node is sealed")
 _AFTER_START = Condition("start", "the node restarts and stays sealed, so that it exports other series")

@@ -159,6 +159,10 @@ class Simulation:
                 raise AlertingError(
                     f"it would fail with {len(fired)} alerts, because its group has limit: {alert.limit}."
                 )
+            if alert.may_never_fire:
+                raise AlertingError(
+                    "a label has its value, so it stays pending if that value changes. Move $value to an annotation."
+                )
             anyway = [one.labels for one in self._promtool.play(durations, healthy, timing)]
             if caused := [one for one in fired if one.labels not in anyway]:
                 return [self._describe(one, chain, durations[alert], timing) for one in caused]

@@ -12,7 +12,7 @@ from ...base.errors import AlertingError
 from ..prometheus.matchers import Labels
 from .delivery import HEARTBEAT_FIX, Delivery
 from .forms import Failure
-from .outcomes import LATE, NO_RULE, NOBODY, PAGED, UNKNOWN, Outcome, choose_best
+from .outcomes import DEPLOY, LATE, NO_RULE, NOBODY, PAGED, UNKNOWN, Outcome, choose_best
 from .promtool import Promtool
 from .relabeling import get_external_labels
 from .series import Copier, Effect
@@ -22,6 +22,7 @@ from .stack import Monitor, Stack
 MAX_SECONDS = 300
 """Time after which the remaining failures are unknown."""
 
+_NO_FURTHER_RULE = "no further rule fires"
 _LONG_HISTORY = 7200
 """An alert that compares with the last two hours appears only at this horizon, although it may fire immediately."""
 
@@ -85,7 +86,7 @@ class Judge:
                 break
         standing = sorted(rule.name for simulation in simulations for rule in simulation.standing)
         if best is silence and standing:
-            reason = f"no further rule fires, but {standing[0]} is active for this target already"
+            reason = f"{_NO_FURTHER_RULE}, but {standing[0]} is active for this target already"
             return Outcome(UNKNOWN, reason, f"Resolve {standing[0]}, and assess again.")
         return best
 
@@ -97,7 +98,7 @@ class Judge:
             yield Outcome(UNKNOWN, reason, "Check the service's timeout. A page within 2 min needs a second server.")
         if failure.perhaps:
             possible = self._play(failure, failure.effects + failure.perhaps)
-            if possible.verdict != NOBODY:
+            if possible.verdict != NOBODY and not possible.reason.startswith(_NO_FURTHER_RULE):
                 yield Outcome(UNKNOWN, f"only if {failure.condition}: {possible.reason}", outcome.fix)
         yield from iter_unread(self._stack, outcome)
 
@@ -144,9 +145,9 @@ def iter_unread(stack: Stack, outcome: Outcome) -> Iterator[Outcome]:
 def _explain_silence(failure: Failure, *, is_watched: bool, has_our_rules: bool) -> Outcome:
     if isinstance(failure.dead, Monitor) and not is_watched:
         fix = f"Let a second Prometheus scrape this one, and {HEARTBEAT_FIX}."
-        return Outcome(NOBODY, "no other Prometheus scrapes it, and no heartbeat stops", fix)
+        return Outcome(NOBODY, "no other Prometheus scrapes it, and no dead man's switch gets a heartbeat from it", fix)
     if failure.has_our_rule and not has_our_rules:
-        fix = "Run deploy_monitoring, which installs the collection's rules."
+        fix = DEPLOY
     elif failure.rule:
         return failure.unseen or Outcome(NOBODY, NO_RULE, f"Add an alert for: {failure.rule}")
     else:

@@ -371,12 +371,20 @@ def _identify(labels: Mapping[str, str]) -> tuple[str, str]:
     return labels.get("job") or "", labels.get("instance") or ""
 
 
+def _name_discovery(labels: Mapping[str, str]) -> str:
+    # A file or an HTTP endpoint can pass on the labels of any other source.
+    if "__meta_filepath" in labels:
+        return "file"
+    if "__meta_url" in labels:
+        return "http"
+    return next((name.split("_")[3] for name in labels if name.startswith("__meta_")), "")
+
+
 def _parse_target(target: Mapping[str, Any]) -> Target:
     # The error can quote the URL, whose parameters may contain a secret.
     error = re.sub(r'\?[^\s"]+', "", target.get("lastError") or "")
     scraped_at = _parse_timestamp(target.get("lastScrape")) or 0
     labels = target.get("labels") or {}
-    sources = (name.split("_")[3] for name in target.get("discoveredLabels") or {} if name.startswith("__meta_"))
     return Target(
         *_identify(labels),
         target.get("scrapePool") or "",
@@ -386,7 +394,7 @@ def _parse_target(target: Mapping[str, Any]) -> Target:
         interval=parse_duration(target.get("scrapeInterval") or "1m"),
         timeout=parse_duration(target.get("scrapeTimeout") or "10s"),
         labels=labels,
-        discovery=next(sources, ""),
+        discovery=_name_discovery(target.get("discoveredLabels") or {}),
     )
 
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any
 
 from ...base.errors import AlertingError
-from ..alerts.rules import get_names
+from ..alerts.rules import DEFAULT_COMPONENT, get_names
 from ..assessment.discovery import Systems, discover
 from .api import Prometheus, Target
 
@@ -73,9 +73,11 @@ def describe_missing(components: Collection[str], systems: Systems) -> Iterator[
     expected = set(components).intersection(KINDS) - {"grafana"}
     missing = sorted(name for name in expected if not any(map(systems.has, KINDS[name])))
     if missing:
+        optional = ", ".join(name for name in missing if name != DEFAULT_COMPONENT)
+        alternative = f", or remove {optional} from monitoring_rules_components" if optional else ""
         yield (
-            f"Prometheus has no metrics of {', '.join(missing)}, so their alerts fire because of that, or never. "
-            "Scrape these components, or set monitoring_rules_components to a list without them."
+            f"Prometheus has no metrics of these components: {', '.join(missing)}. Their alerts then either fire for "
+            f"the missing data, or cannot fire. Add their scrape jobs{alternative}."
         )
 
 
