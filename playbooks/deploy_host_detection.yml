@@ -3,8 +3,8 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_host_detection --forks 40
 #
-# The first batch is a single reachable host. If too many hosts fail, the playbook prints the batch summary and stops. Hosts
-# that are unreachable from the start fail only at the end. To continue with the remaining hosts, add:
+# The first batch is a single sound host. If the change fails on too many hosts, the playbook prints the batch summary and stops.
+# Hosts that were unreachable or broken from the start fail only at the end. To continue with the remaining hosts, add:
 # --limit @host-detection-rollout/unfinished
 #
 # Set these variables with -e or -e @FILE. Only host_detection_hosts can also be set in the inventory.
@@ -64,21 +64,23 @@
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
 
-- name: Find the reachable hosts
+- name: Check the hosts
   hosts: "{{ '!all' if host_detection_accept is defined else __host_detection_pattern }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars: *shared
   tasks:
-    - name: Connect to the host
-      custodes.security_dr._host_detection:
-        step: connect
-      register: __host_detection_reply
+    - name: Check each host
+      ansible.builtin.import_role:
+        name: custodes.security_dr.host_detection
+        tasks_from: check.yml
+      become: true
+      # A host that fails or hangs must not hold up the others.
       timeout: 60
       ignore_errors: true
       ignore_unreachable: true
 
-    - name: Leave the unreachable hosts out of the batches
+    - name: Leave the finished and the broken hosts out of the batches
       custodes.security_dr._fleet:
         step: plan_rollout
         settings:
@@ -110,6 +112,7 @@
         - name: Install host detection
           ansible.builtin.import_role:
             name: custodes.security_dr.host_detection
+          timeout: 600
       rescue:
         - name: Save the installation error
           ansible.builtin.set_fact:
@@ -126,13 +129,12 @@
         msg: "{{ __host_detection_summary.reasons[inventory_hostname] }}"
       when: inventory_hostname in __host_detection_summary.reasons
 
-- name: Report the hosts that were unreachable from the start
+- name: Report the hosts that were unreachable or broken from the start
   hosts: "{{ hostvars['localhost']['__host_detection_plays'].report | default('!all') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Fail for each unreachable host
+    - name: Fail for each host that is still not done
       ansible.builtin.fail:
-        msg: >-
-          {{ inventory_hostname }} was unreachable, and was not changed: {{ __host_detection_plan.unreachable_hosts[inventory_hostname] }}
-          When the host is back, run this playbook again.
+        msg: "{{ __host_detection_plan.broken[inventory_hostname] }}"
+      when: __host_detection_result is failed or __host_detection_result is unreachable

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from ansible.utils.display import Display
@@ -17,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.text imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import LONG, SHORT, parse_pods
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, match_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts, iter_unused
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
@@ -59,7 +60,7 @@ class ActionModule(Action):
         names_nodes = any(name in variables for name in ("vault_recovery_nodes", LONG, SHORT))
         selection = Selection(
             hosts=set(variables["ansible_play_hosts_all"]),
-            match=self._match,
+            match=partial(match_hosts, self._templar),
             limit=variables.get("ansible_limit"),
             tags=variables["ansible_run_tags"],
             knows_nodes=bool(variables["groups"]["all"]) or names_nodes,
@@ -84,11 +85,6 @@ class ActionModule(Action):
                 }
             has_asked = True
         return {"changed": False, "notices": notices, "has_asked": has_asked, "time": time.time()}
-
-    def _match(self, pattern: str) -> list[str]:
-        """Only this lookup offers Ansible's host patterns as a public interface."""
-        lookup = "q('ansible.builtin.inventory_hostnames', pattern)"
-        return list(evaluate(self._templar, lookup, pattern=pattern))
 
 
 def _collect_names(variables: Mapping[str, Any]) -> set[str]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Iterator, Mapping
-from datetime import datetime, timezone
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -21,13 +21,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fle
     answers,
     report,
     rollout,
+    selection,
     view,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.settings import AssessmentSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbooks
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, match_hosts, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.rollouts import read_results, summarize
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
     Reader,
     get_start_warnings,
@@ -67,12 +69,17 @@ class ActionModule(Action):
         start = read_start(self._templar, self._variables)
         pattern = settings.hosts if isinstance(settings.hosts, str) else ",".join(settings.hosts)
         limit = self._variables.get("ansible_limit") or ""
-        selection = f"{pattern}, limited to {limit}" if limit else pattern
+        inventory = to_plain(self._variables["ansible_inventory_sources"])
+        patterns = [settings.hosts] if isinstance(settings.hosts, str) else settings.hosts
+        incomplete = [
+            *selection.find_unread_sources(inventory, to_plain(self._variables["groups"]["all"])),
+            *selection.find_empty_patterns([*patterns, limit], partial(match_hosts, self._templar)),
+        ]
+        scope = f"{pattern}, limited to {limit}" if limit else pattern
         parsed = ((host, answers.parse(reply)) for host, reply in self._iter_replies())
-        assessment = view.assess(parsed, time.time(), start, selection)
+        assessment = view.assess(parsed, time.time(), start, scope, incomplete)
         # The command selects only the hosts that the operator has seen.
         hosts = {} if pattern == "all" else {"host_detection_hosts": pattern.replace(", ", ",")}
-        inventory = to_plain(self._variables["ansible_inventory_sources"])
         deploy = format_playbooks("deploy_host_detection", inventory=inventory, limit=limit, **hosts)
         warnings = get_start_warnings(self._variables)
         show(report.build_report(assessment, deploy, warnings, report.MAX_TABLE_ROWS, inventory))
@@ -93,18 +100,10 @@ class ActionModule(Action):
         return {"failed": True, "msg": failure} if failure else {}
 
     def _plan_rollout(self) -> dict[str, Any]:
-        reachable, unreachable = [], {}
-        for host, reply in self._iter_replies():
-            if silence := answers.find_silence(reply):
-                unreachable[host] = silence[1]
-            else:
-                reachable.append(host)
-        if not reachable:
-            # Without a batch, the summary of an earlier rollout would remain.
-            batch = rollout.Batch([], [], {}, unreachable)
-            directory = Path(self._settings["directory"])
-            summary = rollout.add_batch(directory, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
-            Display().display("\n".join(summary["table"]))
-            repeat_warnings(self._variables)
-        plays = {"deploy": reachable or _NO_HOSTS, "report": list(unreachable) or _NO_HOSTS}
-        return {"plays": plays, "unreachable_hosts": unreachable}
+        results = read_results(self._variables, self._variables["ansible_play_hosts_all"])
+        plan = rollout.plan(results)
+        if not plan.batched:
+            batch = rollout.Batch([], [], results, plan.broken)
+            summarize(self._variables, self._settings["directory"], batch, check_mode=self._task.check_mode)
+        plays = {"deploy": plan.batched or _NO_HOSTS, "report": list(plan.broken) or _NO_HOSTS}
+        return {"plays": plays, "settled": plan.settled, "broken": plan.broken}

@@ -38,9 +38,8 @@ class ActionModule(Action):
         step, request = self._task.args["step"], to_plain(self._task.args.get("request", {}))
         if step == "install":
             return self._install(request)
-        if step == "connect":
-            self._low_level_execute_command("true", sudoable=False)
-            return {"changed": False, "answer": ""}
+        if step == "check":
+            return self._check(request)
         if step == "describe":
             try:
                 start = read_start(self._templar, self._variables)
@@ -60,27 +59,40 @@ class ActionModule(Action):
     def _call(self, module: str, options: Mapping[str, Any]) -> dict[str, Any]:
         return dict(self._execute_module(module, dict(options), task_vars=self._variables))
 
+    def _check(self, options: dict[str, Any]) -> dict[str, Any]:
+        host = self._inspect("check", options, installation.digest_request(options))
+        if self._is_done(host):
+            return self._conclude(options, host, self._keep(options, host))
+        return {"changed": False, "needs_change": True, "was_failing": host["was_failing"]}
+
     def _install(self, options: dict[str, Any]) -> dict[str, Any]:
         if options["state"] == "absent":
             return self._call(_INSTALLER, options)
         digest = installation.digest_request(options)
-        metrics_file = options["config"]["metrics_file"]
-        request = {"directory": str(Path(metrics_file).parent) if metrics_file else "", "verify": options["verify"]}
-        host = self._inspect("inspect", request, digest)
+        host = self._inspect("inspect", options, digest)
+        if self._is_done(host):
+            return self._conclude(options, host, self._keep(options, host))
+        wanted = options
         if host["other_directory"]:
-            options = installation.redirect_metrics(options, host["other_directory"], host["writable"])
-        # Check mode compares the host with the controller's files, and not with the host's own record.
-        if host["is_current"] and not self._task.check_mode:
-            result: dict[str, Any] = {"changed": False, "changes": [], **host["report"]}
-            for warning in list_warnings(options["config"]):
-                Display().warning(warning)
-        else:
-            result = self._call(_INSTALLER, options)
-            if result.get("failed"):
-                return result
-            if not self._task.check_mode:
-                host = self._inspect("confirm", request, digest)
-                result.update(host["report"])
+            wanted = installation.redirect_metrics(options, host["other_directory"], host["writable"])
+        result = self._call(_INSTALLER, wanted)
+        if result.get("failed"):
+            return result
+        if not self._task.check_mode:
+            host = self._inspect("confirm", options, digest)
+            result.update(host["report"])
+        return self._conclude(options, host, result)
+
+    def _is_done(self, host: Mapping[str, Any]) -> bool:
+        """Check mode compares the host with the controller's files, and not with the host's own record."""
+        return bool(host["is_current"]) and not self._task.check_mode
+
+    def _keep(self, options: Mapping[str, Any], host: Mapping[str, Any]) -> dict[str, Any]:
+        for warning in list_warnings(options["config"]):
+            Display().warning(warning)
+        return {"changed": False, "changes": [], **host["report"]}
+
+    def _conclude(self, options: Mapping[str, Any], host: Mapping[str, Any], result: dict[str, Any]) -> dict[str, Any]:
         has_webhook = bool((options["config"]["delivery"] or {}).get("destinations"))
         if not has_webhook and not host["has_exporter"]:
             result["cannot_notify"] = True
@@ -94,7 +106,15 @@ class ActionModule(Action):
                 result.update(failed=True, msg=f"{result['reason']} For the next step, run assess_hosts.")
         return result
 
-    def _inspect(self, step: str, request: Mapping[str, Any], digest: str) -> dict[str, Any]:
+    def _inspect(self, step: str, options: Mapping[str, Any], digest: str) -> dict[str, Any]:
+        config = options["config"]
+        request = {
+            "directory": str(Path(config["metrics_file"]).parent) if config["metrics_file"] else "",
+            "private_directories": [config["state_directory"], config["log_directory"]],
+            "interpreter": options.get("interpreter") or "",
+            "installs": options["state"] != "absent",
+            "verify": options["verify"],
+        }
         result = self._call(_MODULE, {"step": step, "request": request, "digest": digest})
         reply = answers.keep_reply(result, time.time())
         if "answer" not in reply:

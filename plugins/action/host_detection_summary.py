@@ -5,14 +5,11 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timezone
-from pathlib import Path
 from typing import Any
 
-from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout as summary
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import repeat_warnings
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import Batch
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.rollouts import RESULT, read_results, summarize
 
 
 class ActionModule(Action):
@@ -26,23 +23,14 @@ class ActionModule(Action):
         options = self.validate_argument_spec(
             argument_spec={
                 "directory": {"type": "path", "required": True},
-                "register": {"type": "str", "default": "__host_detection_result"},
+                "register": {"type": "str", "default": RESULT},
             }
         )[1]
         variables = task_vars or {}
         hosts = [str(host) for host in variables["ansible_play_batch"]]
         all_hosts = [str(host) for host in variables["ansible_play_hosts_all"]]
-        if self._task.check_mode:
-            # No file has the earlier batches.
-            hosts = all_hosts[: all_hosts.index(hosts[-1]) + 1]
-        unreachable = variables.get("__host_detection_plan", {}).get("unreachable_hosts", {})
-        results = {host: variables["hostvars"][host].get(options["register"]) for host in hosts}
-        batch = summary.Batch(hosts, all_hosts, results, unreachable)
-        directory = Path(options["directory"]).absolute()
-        result = summary.add_batch(directory, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
-        if result["progress"]:
-            Display().display(result["progress"])
-        else:
-            Display().display("\n".join(result["table"]))
-            repeat_warnings(variables)
+        plan = to_plain(variables.get("__host_detection_plan", {}))
+        tried = [*all_hosts[: all_hosts.index(hosts[-1]) + 1], *plan.get("settled", ())]
+        batch = Batch(hosts, all_hosts, read_results(variables, tried, options["register"]), plan.get("broken", ()))
+        result = summarize(variables, options["directory"], batch, check_mode=self._task.check_mode)
         return {"changed": False, "table": result["table"], "reasons": result["reasons"]}

@@ -38,7 +38,7 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Select the reachable hosts
+- name: Select the hosts for the batches
   custodes.security_dr._fleet:
     step: plan_rollout
   delegate_to: localhost

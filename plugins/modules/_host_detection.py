@@ -28,15 +28,16 @@ attributes:
 options:
   step:
     description:
-      - V(connect) only tests the connection. V(describe) returns the state of the scanner, and its findings.
-      - V(accept) accepts findings.
+      - V(describe) returns the state of the scanner, and its findings. V(accept) accepts findings.
+      - V(check) changes nothing. It fails for a host that cannot take the installation. For a host that is up to date,
+        it has the result of V(install).
       - V(install) runs M(custodes.security_dr.agent_service) unless the host is up to date. The action runs the steps
         V(inspect) before it, and V(confirm) after it.
     type: str
-    choices: [connect, describe, accept, install, inspect, confirm]
+    choices: [describe, accept, check, install, inspect, confirm]
     required: true
   request:
-    description: Arguments of the step. For V(install), the options of M(custodes.security_dr.agent_service).
+    description: Arguments of the step. For an installation, the options of M(custodes.security_dr.agent_service).
     type: dict
     default: {}
   digest:
@@ -67,10 +68,10 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import host, installation
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import fitness, host, installation
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.health import SERVICE, Scanner
 
-_STEPS = ["connect", "describe", "accept", "install", "inspect", "confirm"]
+_STEPS = ["describe", "accept", "check", "install", "inspect", "confirm"]
 
 
 def main() -> None:
@@ -108,7 +109,12 @@ def _run_step(module: AnsibleModule) -> dict[str, Any]:
     if step == "confirm" and request["verify"] and any(scanner.check_last_scan()):
         run(["systemctl", "start", SERVICE])
         scanner = Scanner(run, time.time())
-    return installation.inspect(scanner, module.params["digest"], request["directory"], record=step == "confirm")
+    if step == "check":
+        fitness.check_systemd(scanner)
+    found = installation.inspect(scanner, module.params["digest"], request["directory"], record=step == "confirm")
+    if step == "check" and request["installs"] and not found["is_current"]:
+        fitness.check_installation(scanner, request["private_directories"], request["interpreter"])
+    return found
 
 
 if __name__ == "__main__":

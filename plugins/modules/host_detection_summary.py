@@ -24,7 +24,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - Returns the table for the batch and writes nothing.
+      - Returns the table and writes nothing.
   diff_mode:
     support: none
   idempotent:
@@ -36,6 +36,7 @@ options:
     description:
       - Directory on the controller for the files C(summary.json) and C(unfinished). If the directory is not writable,
         the table includes a warning.
+      - The summary keeps the inventory's other hosts from earlier runs, each with its time in C(updated).
       - The file C(unfinished) lists the hosts that failed or were not tried yet, one per line. To continue the rollout,
         run the playbook again with C(--limit @FILE), where C(FILE) is the path to this file.
     type: path

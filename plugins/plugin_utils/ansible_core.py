@@ -100,6 +100,11 @@ def evaluate(templar: template.Templar, expression: str, **texts: str) -> Any:
     return to_plain(results[0])
 
 
+def match_hosts(templar: template.Templar, pattern: str) -> list[str]:
+    """Return the matching hosts of the whole inventory. Only this lookup is a public interface to host patterns."""
+    return list(evaluate(templar, "q('ansible.builtin.inventory_hostnames', pattern)", pattern=pattern))
+
+
 def can_read_results() -> bool:
     """Return whether a callback has public access to the task and the fields of a result."""
     return _HAS_TAGS

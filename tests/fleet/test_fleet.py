@@ -104,9 +104,9 @@ def test_a_rollout_repairs_a_changed_scanner_and_its_own_units_cause_no_finding(
     fleet.sh("keyed", "systemctl stop exporter")
     result = fleet.deploy("--limit=!dead", host_detection_batches=["100%"])
     assert result.rc == 0, result.output
-    assert fleet.list_states() == {"broken": "changed", "keyed": "unchanged", "mined": "changed"}
+    assert fleet.list_states() == {"broken": "changed", "dead": "unreachable", "keyed": "unchanged", "mined": "changed"}
     for host in fleet.read("summary.json")["hosts"].values():
-        assert [one for one in host["findings"] if one["subject"].startswith("/etc/")] == []
+        assert [one for one in host.get("findings", []) if one["subject"].startswith("/etc/")] == []
 
 
 def test_the_view_shows_all_five_and_accepting_the_cron_job_leaves_the_key(fleet):
@@ -174,3 +174,86 @@ def test_the_files_of_the_log_role_cause_no_finding(fleet, state):
     assessment = fleet.assess("--limit=mined")
     assert list_reasons(assessment) == {}
     assert [row["subject"] for row in assessment["findings"] if row["subject"].startswith("/etc/systemd")] == []
+
+
+def list_kinds(fleet, host):
+    return list_reasons(fleet.assess(f"--limit={host}")).get(host, set())
+
+
+def drop_in(text):
+    """Return a script that gives the scan's services these settings."""
+    return f"""
+        for unit in detection resident; do
+            mkdir -p /run/systemd/system/custodes-$unit.service.d
+            printf '[Service]\\n{text}\\n' > /run/systemd/system/custodes-$unit.service.d/test.conf
+        done
+        systemctl daemon-reload; systemctl stop custodes-resident
+    """
+
+
+@pytest.mark.extra
+def test_a_failed_scan_stays_blind_after_reset_failed_and_a_hidden_place_is_not_scanned(fleet):
+    # The record has whole seconds.
+    fleet.sh("keyed", f"{drop_in('ExecStartPre=/bin/false')} sleep 1; ! {SCAN}; systemctl reset-failed")
+    assert list_kinds(fleet, "keyed") == {"scan failing"}
+    fleet.sh("keyed", drop_in("ProtectHome=yes") + SCAN)
+    assert list_kinds(fleet, "keyed") == {"scan incomplete"}
+    fleet.sh(
+        "keyed",
+        f"rm -r /run/systemd/system/custodes-*; systemctl daemon-reload; systemctl stop custodes-resident; {SCAN}",
+    )
+    assert list_kinds(fleet, "keyed") == set()
+
+
+@pytest.mark.extra
+def test_the_real_crontab_shows_only_the_new_job(fleet):
+    for host in ("keyed", "mined"):
+        fleet.sh(host, f"echo '@daily /bin/echo {host}' | crontab -; {SCAN}; custodes detect --rebaseline --yes")
+        fleet.sh(host, f"(crontab -l; echo '@daily /bin/true') > /root/{host}; crontab /root/{host}; {SCAN}")
+    (row,) = (row for row in fleet.assess("--limit=keyed,mined")["findings"] if "crontabs" in row["subject"])
+    assert (row["hosts"], row["excerpt"]) == (["keyed", "mined"], ["+ @daily /bin/true"])
+
+
+@pytest.mark.extra
+def test_a_failing_source_a_wrong_group_and_a_second_name_are_reported(fleet):
+    source, alias = fleet.directory / "cloud.sh", fleet.directory / "alias.json"
+    source.write_text("#!/bin/sh\nexit 1\n")
+    source.chmod(0o700)
+    alias.write_text(json.dumps({"all": {"hosts": {"alias": fleet.hosts.connection(fleet.hosts.host("mined"))}}}))
+    variables = {"host_detection_hosts": "mined,keyed,alias,dbb", "host_detection_fail_on": "blind"}
+    assessment = fleet.assess(f"--inventory={source}", f"--inventory={alias}", rc=2, **variables)
+    assert list_reasons(assessment) == {}
+    assert ["cloud.sh" in assessment["incomplete"][0], "dbb" in assessment["incomplete"][1]] == [True, True]
+    assert assessment["same_machine"] == [["mined", "alias"]]
+
+
+@pytest.mark.extra
+def test_a_full_disk_and_a_hanging_python_do_not_stop_the_others(fleet):
+    fleet.sh("broken", "chmod 700 /var/log/security; mount -t tmpfs -o size=1m,mode=700 full /var/log/security")
+    fleet.sh("keyed", "printf '#!/bin/sh\\nexec sleep 100\\n' > /opt/hanging; chmod 755 /opt/hanging")
+    hanging = fleet.directory / "hanging.ini"
+    hanging.write_text("keyed ansible_python_interpreter=/opt/hanging")
+    result = fleet.deploy(f"--inventory={hanging}", "--limit=!dead", host_detection_log_keep=6)
+    assert result.rc != 0
+    assert [fleet.list_states()[host] for host in LIVING] == ["failed", "failed", "changed"], result.output
+    assert "/var/log/security is full" in result.output.rpartition("TASK [")[2]
+
+
+@pytest.mark.extra
+def test_a_machine_from_a_prepared_image_takes_its_baseline_after_the_first_boot(fleet):
+    """A reboot of the prepared host stands for the first boot, and a slow unit for cloud-init."""
+    setup = f"""
+        cat > /etc/systemd/system/setup.service <<'END'
+[Service]
+Type=oneshot
+ExecStart=sh -ec '{SCAN}; mkdir -p /root/.ssh; echo {KEY} > {KEYS}; useradd -G sudo cloud; : > /var/log/wtmp'
+END
+        systemctl add-wants multi-user.target setup.service
+    """
+    fleet.sh("mined", f"{setup} custodes detect --prepare-image --yes")
+    fleet.hosts.reboot()
+    fleet.sh("mined", f"systemctl is-system-running --wait || true; id cloud; {SCAN}; {SCAN}")
+    assessment = fleet.assess("--limit=mined")
+    assert ([host["verdict"] for host in assessment["hosts"]], assessment["findings"]) == (["clean"], [])
+    fleet.hosts.reboot()
+    assert list_kinds(fleet, "mined") == {"scan old"}

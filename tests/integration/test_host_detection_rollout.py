@@ -25,11 +25,13 @@ class ActionModule(ActionBase):
     def run(self, tmp=None, task_vars=None):
         args = self._task.args.get("request")
         outcome = task_vars.get("outcome", "good")
-        if self._task.args["step"] == "connect" and outcome != "off":
-            return {"answer": ""}
+        if self._task.args["step"] == "check" and outcome != "off":
+            if outcome == "sudo":
+                return {"failed": True, "msg": "Missing sudo password"}
+            return {"needs_change": True, "was_failing": outcome == "failing"}
         if outcome in ("off", "unreachable"):
             raise AnsibleConnectionFailure("Connection timed out")
-        if outcome == "failed":
+        if outcome in ("failed", "failing"):
             return {"failed": True, "msg": "The first run failed: no room\\nEnd of the journal: x"}
         assert "OnCalendar=*:0/5" in args["units"]["custodes-detection.timer"]
         assert args["config"]["reminder_hours"] == 24 and args["config"]["accept_package_changes"] is True
@@ -132,7 +134,7 @@ def test_continues_after_a_few_failures_and_retries_failed_hosts_with_limit(flee
     assert result.unfinished == ["app-03", "app-05"]
     retry = fleet.run(["good"] * 10, f"--limit=@{fleet.rollout_directory / 'unfinished'}")
     assert retry.rc == 0, retry.output
-    assert retry.hosts == {"app-03": "changed", "app-05": "changed"}
+    assert retry.hosts == dict.fromkeys(result.hosts, "changed")
     assert retry.unfinished == []
     # Each task costs time on every host of a large fleet.
     assert len(set(re.findall(r"^TASK \[(.*?)\]", retry.output, re.MULTILINE))) <= 9, retry.output
@@ -166,6 +168,14 @@ def test_the_canary_is_the_first_reachable_host(fleet: Fleet) -> None:
     assert result.rc != 0
     assert result.hosts == {"app-01": "unreachable", "app-02": "failed"}
     assert sorted(result.unfinished) == ["app-01", "app-02", "app-03", "app-04"]
+
+
+def test_hosts_that_were_broken_before_are_named_at_the_end(fleet: Fleet) -> None:
+    result = fleet.run(["sudo", "failing", "failing", "good"], host_detection_batches=[1])
+    assert result.rc != 0
+    assert result.hosts == {"app-01": "failed", "app-02": "failed", "app-03": "failed", "app-04": "changed"}
+    end = result.output.rpartition("TASK [")[2]
+    assert all(words in end for words in ("Missing sudo password", "scans of app-02", "scans of app-03")), result.output
 
 
 @pytest.mark.extra

@@ -35,6 +35,7 @@ class ActionModule(ActionBase):
         answer = {
             "now": now, "scanned_at": now, "problems": [], "can_notify": True, "findings": findings, "omitted": 0,
             "gaps": [[now - 7200, now - 3600]] if number % 20 == 0 else [], "accepted": [],
+            "webhook_problems": [], "undelivered": [], "skipped_directories": [], "machine": str(number),
         }
         return {"answer": json.dumps(answer), "received": now}
 """

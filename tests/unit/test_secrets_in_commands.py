@@ -16,7 +16,6 @@ from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import find_inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import format_command
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.excerpt import extract_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
@@ -26,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escro
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import describe_proxy
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import hide_in_server_error
+from unit.detection.excerpts import extract_lines
 
 SHARE = "SesameXyZAbCdEfGhIjKlMnOpQrStUvWxYz012345678"
 TOKEN = "s.SesameabEFGHijkl12345678"

@@ -52,11 +52,16 @@ class Detect:
         mode.add_argument("--accept", metavar="ID", help="accept only these findings; separate the IDs with commas")
         mode.add_argument("--rebaseline", action="store_true", help="accept the current state as the new baseline")
         mode.add_argument(
+            "--prepare-image",
+            action="store_true",
+            help="delete this host's baseline and findings; each machine from its image then takes its own baseline",
+        )
+        mode.add_argument(
             "--sweep", action="store_true", help="search the whole host; the next scan reports the result"
         )
         mode.add_argument("--serve", action="store_true", help="stay in memory, and run the scans of the service")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
-        parser.add_argument("--yes", action="store_true", help="skip the confirmation prompt of --rebaseline")
+        parser.add_argument("--yes", action="store_true", help="do not ask before --rebaseline or --prepare-image")
         parser.add_argument("--by", metavar="NAME", help="operator that --accept records; default: your login name")
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
@@ -71,6 +76,7 @@ class Detect:
             "accept": None,
             "by": None,
             "rebaseline": False,
+            "prepare_image": False,
             "check_config": False,
             "sweep": False,
             "serve": False,
@@ -102,6 +108,8 @@ class Detect:
                 return _accept(_load_settings(config), options, environ, out)
             if options.rebaseline:
                 return _rebaseline(_load_settings(config), options, out)
+            if options.prepare_image:
+                return _prepare_image(_load_settings(config), options, out)
             if options.sweep:
                 return _sweep(_load_settings(config), out)
             report, code = _load_last_report(config) if options.last else _scan(config, problems, record=options.run)
@@ -246,11 +254,7 @@ def _rebaseline(settings: Settings, options: Any, out: TextIO) -> int:
 
     def confirm(lines: Sequence[str]) -> bool:
         out.write("".join(f"{line}\n" for line in lines) or "There are no changes since the last baseline.\n")
-        if options.yes:
-            return True
-        out.write("The new baseline treats the current state as legitimate. To continue, type yes: ")
-        out.flush()
-        return sys.stdin.readline().strip() == "yes"
+        return _confirm("The new baseline treats the current state as legitimate.", options, out)
 
     baseline = job.rebaseline(settings, time.time(), confirm)
     if baseline is None:
@@ -258,3 +262,23 @@ def _rebaseline(settings: Settings, options: Any, out: TextIO) -> int:
         return FAILED
     out.write(f"Baseline written: {len(baseline.items)} items, {baseline.written}.\n")
     return OK
+
+
+def _prepare_image(settings: Settings, options: Any, out: TextIO) -> int:
+    from ..detection import image  # noqa: PLC0415 - as above
+
+    plan = f"This stops the scans, and deletes the baseline, the findings and the logs in {settings.log_directory}."
+    if not _confirm(plan, options, out):
+        out.write("Canceled. Nothing was changed.\n")
+        return FAILED
+    image.prepare(settings)
+    out.write("Take the image now, without another boot. The next boot takes a baseline when its setup has ended.\n")
+    return OK
+
+
+def _confirm(consequence: str, options: Any, out: TextIO) -> bool:
+    if options.yes:
+        return True
+    out.write(f"{consequence} To continue, type yes: ")
+    out.flush()
+    return sys.stdin.readline().strip() == "yes"

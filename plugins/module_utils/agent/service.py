@@ -33,10 +33,12 @@ from ..base.paths import (
     rename,
     set_up_directory,
 )
+from ..base.python_version import has_python
 from ..base.renamed import AGENT_UNITS
 from ..base.run_lock import LOCK
 from ..base.times import to_unix_time
 from ..base.untrusted import load_json
+from ..detection import records
 from ..node import agent_needs
 from . import zipapp
 from .desired_state import (
@@ -59,18 +61,15 @@ DIRECTORIES = {"state_directory": 0o700, "log_directory": 0o700}
 """Configuration options that specify a directory. Missing directories are created."""
 PURGE_PATTERNS = {
     "state_directory": (
-        "baseline.json*",
-        "state.json*",
-        "memory.json*",
-        "sweep.json",
-        "accepted.json",
+        *records.STATE,
+        records.IMAGE,
         "installed.json",
         "pod-server",
         "config.json",
         LOCK,
         ".*.partial",
     ),
-    "log_directory": ("alerts.log*", "degraded-mode.log*", ".*.partial"),
+    "log_directory": (*records.LOGS, ".*.partial"),
 }
 """Files that a purge deletes in these directories. Other files there are kept."""
 
@@ -344,8 +343,7 @@ class Service:
         return file.content
 
     def _check_python(self, interpreter: str) -> None:
-        code, out, _err = self._run([interpreter, "-I", "-c", "import sys; print(sys.version_info >= (3, 9))"], {})
-        if code != 0 or out.strip() != "True":
+        if not has_python(interpreter, lambda command: self._run(command, {})):
             raise ServiceError(
                 f"{interpreter} is not a working Python 3.9 or newer, which the agent needs. Install one and set "
                 "the interpreter option to its path. Nothing was changed."

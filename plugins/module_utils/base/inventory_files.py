@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 
 from .files import read_regular
 from .text import escape_line
@@ -32,6 +33,15 @@ def find_problems(sources: Iterable[str]) -> list[str]:
         if not is_program and (problem := _find_problem(data)):
             messages.append(f"Ansible misreads the inventory {escape_line(path)}: {problem}")
     return messages
+
+
+def is_encrypted(source: str) -> bool:
+    """Return whether Ansible needs a vault password to read a source."""
+    for path in _list_files([source]):
+        with suppress(OSError):
+            if read_regular(os.path.realpath(path), MAX_BYTES).startswith(b"$ANSIBLE_VAULT"):
+                return True
+    return False
 
 
 def _list_files(sources: Iterable[str]) -> Iterator[str]:

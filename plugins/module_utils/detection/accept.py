@@ -13,12 +13,14 @@ from typing import Any
 
 from ..base.errors import BusyError, DetectionError
 from ..base.run_lock import locked
-from . import accepted, baseline, own_files
+from . import accepted, change_findings, own_files
 from .accepted import Acceptance
 from .baseline import Baseline
 from .findings import Finding, one_line
 from .host_scan import scan_host
+from .inventory import Reader
 from .items import Item
+from .known_lines import KnownLines
 from .rules import RULES
 from .scan_state import ScanState
 from .scanners import listeners
@@ -57,13 +59,17 @@ def accept(settings: Settings, ids: Collection[str], operator: str, now: float, 
             time=now,
             baseline=result.compared.timestamp,
             items=_select_item(finding, result.compared, result.items),
-            listeners=listeners.list_records(finding) if is_listener else [],
+            listeners=[listeners.get_exact_record(finding)] if is_listener else [],
         )
         acceptances.append(acceptance)
         findings.append(finding)
     if acceptances:
         with _lock_between_scans(settings.state_directory):
             _record(settings, acceptances, findings)
+            amended = result.compared.amend({path: row for one in acceptances for path, row in one.items.items()})
+            KnownLines(settings.state_directory).update(
+                amended.items, Reader(root, settings.persistence.skip_directories)
+            )
     return acceptances
 
 
@@ -81,7 +87,7 @@ def _select_item(finding: Finding, old: Baseline, items: Mapping[str, Item]) -> 
     is_about_item = bool(RULES[finding.rule].noun)
     if not is_about_item:
         return {}
-    path = baseline.find_path(finding, [*items, *old.items])
+    path = change_findings.find_path(finding, [*items, *old.items])
     return {path: items.get(path)}
 
 

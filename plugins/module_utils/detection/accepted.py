@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Name a finding by an ID, and keep the record of the findings that operators have accepted.
+"""Keep the record of the findings that operators have accepted.
 
 The record amends the baseline. The baseline's own file stays as it is, because a new time of the baseline would make
 every modified program legitimate.
@@ -9,8 +9,6 @@ every modified program legitimate.
 
 from __future__ import annotations
 
-import hashlib
-import json
 import os
 import re
 from collections.abc import Mapping, Sequence
@@ -20,12 +18,11 @@ from ..base.errors import ConfigError, DetectionError
 from ..base.files import damaged_file_error, read_own_json, write_json
 from ..base.formats import check_format
 from ..base.untrusted import DataError, check_types
-from .rules import RULES
+from .rules import can_accept
 
 FORMAT = 1
 NAME = "accepted.json"
 
-_ALWAYS_REPORTED = ("persistence.ld_preload", "persistence.uid0")
 _ITEM_FIELDS = 7
 
 
@@ -50,25 +47,6 @@ class Acceptance(NamedTuple):
     listeners: list[str]
 
 
-def get_excerpt(finding: Mapping[str, Any]) -> list[str]:
-    """Return the lines of a changed file, or the script of a process, from a finding of a report or of the log."""
-    evidence = finding.get("evidence") or {}
-    origin = [f"{name}: {evidence[name]}" for name in ("script", "application_id") if name in evidence]
-    return [*evidence.get("lines", ()), *origin]
-
-
-def compute_id(finding: Mapping[str, Any]) -> str:
-    """Return the ID of a finding of a report or of the log.
-
-    The fingerprint covers the content, the owner and the mode. The ID also covers all text that an operator reads, so
-    a compromised host cannot show a harmless text with the ID of another host's change.
-    """
-    fields = [finding[name] for name in ("fingerprint", "rule", "severity", "subject", "summary")]
-    text = json.dumps([fields, get_excerpt(finding)])
-    # Without a letter, YAML would read some IDs as numbers.
-    return "f" + hashlib.sha256(text.encode()).hexdigest()[:15]
-
-
 def parse_ids(value: object) -> list[str]:
     """Return the IDs in a list, or in a text with commas or spaces. Raises ConfigError."""
     text = ",".join(map(str, value)) if isinstance(value, list) else str(value)
@@ -80,13 +58,6 @@ def parse_ids(value: object) -> list[str]:
                 "Copy the ID from assess_hosts, or from: custodes detect"
             )
     return list(dict.fromkeys(words))
-
-
-def can_accept(rule: str) -> bool:
-    """Return whether the rule reports a change or a past event. A process or an outage is in no baseline."""
-    if rule not in RULES or rule in _ALWAYS_REPORTED:
-        return False
-    return bool(RULES[rule].noun) or RULES[rule].is_past_event or rule.startswith(("listener.", "file."))
 
 
 def check_rule(finding_id: str, rule: str) -> None:

@@ -10,7 +10,7 @@ import json
 import os
 import re
 import stat
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional
 
@@ -18,11 +18,12 @@ from ..base.errors import BaselineDamaged, BaselineMissing, BaselineTooNew
 from ..base.files import Name, explain, new_file
 from ..base.times import format_utc, parse_timestamp
 from ..base.untrusted import load_json
-from .budgets import Budget, LimitExceededError
-from .findings import Finding, create_finding
+from .budgets import Budget
+from .findings import Finding
 from .inventory import Inventory, Reader
 from .items import Change, Item, diff_items
-from .routes import ANY_UID, is_permitted
+from .known_lines import KnownLines
+from .routes import ANY_UID
 from .rules import RULES
 from .scanners import accounts
 
@@ -32,10 +33,6 @@ MAX_BASELINE_BYTES = 64 * 2**20
 """Maximum number of bytes to read from a baseline file. A baseline of 400 items takes 60 kB."""
 MAX_USER_CHANGES = 500
 """Maximum number of changes per run that become findings, for each user other than root."""
-MAX_EXCERPT_BYTES = 64 * 2**10
-"""Maximum number of bytes at the start of a file from which the excerpt is taken."""
-_EXCERPT_COST = 8
-"""The search for secrets is slow, so each byte counts this many times against the user's budget."""
 
 _FILE = re.compile(rb'\{"sha256":"([0-9a-f]{64})","baseline":(\{.*\})\}\n\Z', re.DOTALL)
 _FIELD_TYPES = (str, str, str, int, int, int, str)
@@ -200,7 +197,12 @@ def _is_reportable(change: Change, inventory: Inventory) -> bool:
 
 
 def compare(
-    old: Optional[Baseline], inventory: Inventory, reader: Reader, *, accept_package_changes: bool = True
+    old: Optional[Baseline],
+    inventory: Inventory,
+    reader: Reader,
+    known: Optional[KnownLines] = None,
+    *,
+    accept_package_changes: bool = True,
 ) -> list[Finding]:
     """Return findings for all changes. Always report preloaded libraries and non-root accounts with user ID 0.
 
@@ -212,6 +214,7 @@ def compare(
         inventory: the merged inventory from all scanners. An item that is missing here counts as deleted.
             If a user has too many changes, the function adds a blind spot to the inventory.
         reader: the reader from the same scan, used for file excerpts.
+        known: the lines of the baseline's files.
     """
     changed, users, budget = [], {}, Budget(MAX_USER_CHANGES, 0)
     for change in list_reportable_changes(old, inventory) if old else ():
@@ -221,22 +224,22 @@ def compare(
             users[change.path] = user
         else:
             inventory.add_blind_spot(change.path, "A user has changed too many files; the rest were not compared.")
-    findings = []
-    if changed:
-        from .triage import Triage  # noqa: PLC0415 - most runs find no change
+    permanent = {path: item for path, item in inventory.items.items() if _is_always_reported(path, item)}
+    if not changed and not permanent:
+        return []
+    from . import change_findings  # noqa: PLC0415 - most runs find no change
+    from .triage import Triage  # noqa: PLC0415
 
-        triage = Triage(changed, inventory, reader, old.packaged if old else (), trusts_packages=accept_package_changes)
-        findings = [
-            _make_package_finding(change, package)
-            if (package := triage.find_package(change))
-            else _make_change_finding(change, reader, triage.explain(change))
-            for change in changed
-        ]
-    return [finding._replace(user=users[change.path]) for change, finding in zip(changed, findings)] + [
-        _make_permanent_finding(path, item, reader)
-        for path, item in inventory.items.items()
-        if path not in users and _is_always_reported(path, item)
-    ]
+    triage = Triage(changed, inventory, reader, old.packaged if old else (), trusts_packages=accept_package_changes)
+    findings = []
+    for change in changed:
+        if package := triage.find_package(change):
+            finding = change_findings.make_package_finding(change, package)
+        else:
+            finding = change_findings.make_change_finding(change, reader, known, triage.explain(change))
+        findings.append(finding._replace(user=users[change.path]))
+    unchanged = {path: item for path, item in permanent.items() if path not in users}
+    return findings + [change_findings.make_permanent_finding(path, item, reader) for path, item in unchanged.items()]
 
 
 def _find_payer(change: Change, reader: Reader) -> int:
@@ -257,119 +260,3 @@ def _is_always_reported(path: str, item: Item) -> bool:
     if item.rule == "persistence.uid0":
         return path != f"{accounts.PASSWD}:root"
     return item.rule == "persistence.ld_preload" and item.sha256 != _EMPTY_SHA256
-
-
-def describe_change(change: Change, reader: Reader) -> str:
-    """Describe a change in one line: "A cron job was added: /etc/cron.d/x (root, 0644)"."""
-    item = change.item
-    noun = "A directory" if item.kind == "folder" else RULES[item.rule].noun
-    action = (
-        change.differences[0]
-        if change.after is None or change.before is None
-        else f"changed ({', '.join(change.differences)})"
-    )
-    return f"{noun} was {action}: {_describe_item(change.path, item, reader)}"
-
-
-def _describe_item(path: str, item: Item, reader: Reader) -> str:
-    if item.kind == "account":
-        return path.rpartition(":")[2] + (f" ({item.note})" if item.note else "")
-    if item.kind == "link":
-        return f"{path} -> {item.note}"
-    return f"{path} ({_get_owner_name(item, reader)}, {item.mode:04o})"
-
-
-def _get_owner_name(item: Item, reader: Reader) -> str:
-    names = (account.name for account in reader.run_once(accounts.read).accounts if account.uid == item.uid)
-    return next(names, str(item.uid))
-
-
-def _make_change_finding(change: Change, reader: Reader, explanation: str) -> Finding:
-    """Return the finding. It has low severity if there is an explanation, and then needs no excerpt."""
-    is_deleted = change.after is None
-    if explanation:
-        summary = f"{describe_change(change, reader)}. {explanation}"
-        key = _make_key(change.path, change.item, explanation)
-        return create_finding(change.item.rule, change.path, summary, {"differences": change.differences}, key, "low")
-    severity = RULES[change.item.rule].deletion_severity if is_deleted else None
-    evidence: dict[str, Any] = {"differences": list(change.differences)}
-    current = {} if change.after is None else _collect_current_evidence(change.path, change.after, reader)
-    if change.before is not None:
-        before = change.before
-        # Show the old hash only if the users who control the path could read the old content. That content is gone,
-        # so the check uses the recorded owner and mode. For a deleted item, the modes of its directories are unknown.
-        users = reader.find_users(change.path.rpartition("/")[0])
-        is_withheld = change.after is not None and change.after.sha256 and "sha256" not in current["after"]
-        mode = before.mode if "sha256" in current.get("after", ()) else 0
-        if is_withheld or before.kind == "account" or not is_permitted(users, before.uid, mode, 0o044):
-            before = before._replace(sha256="")
-        evidence["before"] = _collect_facts(before, reader)
-    evidence.update(current)
-    key = _make_key(change.path, change.item, "deleted" if is_deleted else "")
-    return create_finding(change.item.rule, change.path, describe_change(change, reader), evidence, key, severity)
-
-
-def _make_permanent_finding(path: str, item: Item, reader: Reader) -> Finding:
-    summary = (
-        "Libraries are preloaded into every program"
-        if item.kind != "account"
-        else "An account other than root has user ID 0"
-    )
-    evidence = _collect_current_evidence(path, item, reader)
-    return create_finding(
-        item.rule, path, f"{summary}: {_describe_item(path, item, reader)}", evidence, _make_key(path, item, "")
-    )
-
-
-def _make_package_finding(change: Change, package: str) -> Finding:
-    summary = f"Package {package} has {'added' if change.before is None else 'changed'} {change.path}"
-    evidence = {"package": package, "sha256": change.item.sha256, "rule": change.item.rule}
-    return create_finding("package.changed", change.path, summary, evidence, _make_key(change.path, change.item, ""))
-
-
-def _collect_facts(item: Item, reader: Reader) -> dict[str, Any]:
-    facts = {
-        "kind": item.kind,
-        "sha256": item.sha256,
-        "owner": _get_owner_name(item, reader),
-        "uid": item.uid,
-        "gid": item.gid,
-        "mode": f"{item.mode:04o}",
-        "target" if item.kind == "link" else "note": item.note,
-    }
-    return {name: value for name, value in facts.items() if value != ""}
-
-
-def _collect_current_evidence(path: str, item: Item, reader: Reader) -> dict[str, Any]:
-    """Return the facts and an excerpt. Omit hash and excerpt if a user has linked to a file that they cannot read."""
-    content = reader.read_evidence(path) if item.sha256 and item.kind != "account" else None
-    if content is None:
-        return {"after": _collect_facts(item._replace(sha256=""), reader)}
-    from . import excerpt  # noqa: PLC0415 - most runs find no change
-
-    # An incomplete last word may be a part of a secret, which the search would not recognize.
-    head = content if len(content) <= MAX_EXCERPT_BYTES else b"".join(content[:MAX_EXCERPT_BYTES].rsplit(None, 1)[:1])
-    try:
-        reader.text_budget.spend(reader.find_payer(path), extra=_EXCERPT_COST * len(head))
-        lines = excerpt.extract_lines(item.rule, os.fsdecode(head))
-    except LimitExceededError:
-        lines = []
-    if hashlib.sha256(content).hexdigest() != item.sha256 and reader.find_users(path):
-        # The user may have replaced a link since the scan, so the hash may belong to another file.
-        item = item._replace(sha256="")
-    return {"after": _collect_facts(item, reader), **({"lines": lines} if lines else {})}
-
-
-def _make_key(path: str, item: Item, state: str) -> tuple[str, ...]:
-    name = _hash_name(path)
-    return (path, name, state, item.kind, item.sha256, f"{item.uid}:{item.gid}", f"{item.mode:o}", item.note)
-
-
-def _hash_name(path: str) -> str:
-    # Two different names that look the same when printed must produce separate findings.
-    return hashlib.sha256(os.fsencode(path)).hexdigest()
-
-
-def find_path(finding: Finding, paths: Iterable[str]) -> str:
-    """Return the path that a finding of `compare` is about. Its subject may be shortened or escaped."""
-    return next(path for path in paths if _hash_name(path) == finding.key[1])

@@ -1,7 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decide from outside whether the scanner of this host can see. This reads its files, and never runs its program."""
+"""Decide from outside whether the scanner of this host can see. This reads its files, and never runs its program.
+
+The evidence is the scanner's own record of its last run. systemd's result is not enough, because a reboot and
+`systemctl reset-failed` both erase a failure.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +21,7 @@ from ..base.durations import parse_duration
 from ..base.errors import DetectionError, FileError
 from ..base.files import explain, read_own_json, read_regular
 from ..base.times import format_time, parse_time
-from . import exporter
+from . import exporter, records
 from .findings import POSTPONED, UNCHECKED
 from .scan_state import ScanState
 
@@ -35,7 +39,7 @@ Problem = tuple[str, str]
 _DEFAULT_CALENDAR, _DEFAULT_INTERVAL = "*:0/5", 300
 _MIN_OLD_SECONDS = 180
 """With a very short interval, one slow scan must not count as an old one."""
-_PROPERTIES = "Id,ActiveState,UnitFileState,Result,ExecStart,NeedDaemonReload"
+_PROPERTIES = "Id,ActiveState,UnitFileState,Result,ExecStart,NeedDaemonReload,InactiveExitTimestamp"
 
 
 class Scanner:
@@ -81,7 +85,7 @@ class Scanner:
         if calendar in ("", _DEFAULT_CALENDAR):
             return _DEFAULT_INTERVAL
         out = self.run(["systemd-analyze", "calendar", "--iterations=4", "--", calendar])[1]
-        times = [parse_time(f"{text}Z") for text in re.findall(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC", out)]
+        times = _find_times(out)
         pauses = [later - earlier for earlier, later in zip(times, times[1:]) if later > earlier]
         return min(pauses, default=_DEFAULT_INTERVAL)
 
@@ -100,11 +104,17 @@ class Scanner:
         return ""
 
     def can_notify(self) -> bool:
-        """Return whether a finding can leave this host, through a webhook or through node_exporter."""
-        if (self.config.get("delivery") or {}).get("destinations"):
+        """Return whether a finding can leave this host, through a working webhook or through node_exporter."""
+        webhooks = (self.config.get("delivery") or {}).get("destinations") or []
+        if len(webhooks) > len(self.list_webhook_problems()):
             return True
         metrics_file = self.config.get("metrics_file")
         return bool(metrics_file) and os.path.realpath(os.path.dirname(str(metrics_file))) in self.exporter_directories
+
+    def list_webhook_problems(self) -> list[str]:
+        """Return a sentence for each webhook whose last request has failed."""
+        destinations = (self.state.last_run.get("delivery") or {}).get("destinations") or {}
+        return [f"Webhook {name}: {one['problem']}" for name, one in destinations.items() if one.get("problem")]
 
     def list_problems(self) -> list[Problem]:
         """Return every reason why the scanner is blind. Raises DetectionError."""
@@ -151,11 +161,39 @@ class Scanner:
             yield "scan old", f"The last recorded scan is from {format_time(started)}."
         elif started - self.now > _MIN_OLD_SECONDS:
             yield "scan old", f"The last recorded scan is from {format_time(started)}, which is after the host's time."
+        elif not report.get("problem") and service.get("Result") == "success":
+            yield from self._check_later_runs(started)
+
+    def _check_later_runs(self, recorded: float) -> Iterator[Problem]:
+        """Check that the scan which started at the `recorded` time is the last one that the service has tried."""
+        service = self.units[SERVICE]
+        timer_start, service_start = (
+            max(_find_times(unit.get("InactiveExitTimestamp", "")), default=0) for unit in (self.units[TIMER], service)
+        )
+        if service.get("ActiveState") == "activating":
+            # This run has no result yet, so the record must be that of the run before it.
+            is_last = recorded >= timer_start and service_start - recorded <= self.max_pause
+        else:
+            is_last = recorded >= (service_start or timer_start)
+        if is_last:
+            return
+        last_scan = f"The last recorded scan is from {format_time(recorded)}."
+        if service_start and service.get("ActiveState") != "activating":
+            yield "scan failing", f"The run of {SERVICE} at {format_time(service_start)} left no record. {last_scan}"
+        elif recorded < timer_start:
+            yield (
+                "scan old",
+                f"No scan has succeeded since the timer started at {format_time(timer_start)}. {last_scan}",
+            )
+        else:
+            yield "scan old", f"A scan is running, and the one before it is missing. {last_scan}"
 
     def _check_coverage(self) -> Iterator[Problem]:
         report = self.state.last_run
         baseline = report.get("baseline", {}).get("state")
-        if report and baseline not in ("compared", "written"):
+        if os.path.lexists(os.path.join(self.state_directory, records.IMAGE)):
+            yield "scan incomplete", "This machine is a prepared image, or has not finished its first boot from one."
+        elif report and baseline not in ("compared", "written"):
             yield "scan incomplete", f"The baseline is {baseline}, so the scan reports no changed file."
         for message in report.get("blind_spots", [])[:3]:
             yield "scan incomplete", message
@@ -163,3 +201,13 @@ class Scanner:
             yield "scan incomplete", "Changes to system files count as low until the package database is available."
         if (result := self.units[SWEEP].get("Result")) != "success":
             yield "sweep failing", f"The last run of {SWEEP} ended with the result {result}."
+        elif self.units[SWEEP].get("ActiveState") != "activating" and self._has_unfinished_sweep():
+            yield "sweep failing", f"The last run of {SWEEP} has not stored its result."
+
+    def _has_unfinished_sweep(self) -> bool:
+        return os.path.lexists(os.path.join(self.state_directory, records.UNFINISHED_SWEEP))
+
+
+def _find_times(text: str) -> list[float]:
+    """Return the times in the output of a systemd tool."""
+    return [parse_time(f"{time}Z") for time in re.findall(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC", text)]

@@ -11,11 +11,12 @@ from contextlib import nullcontext
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import BaselineDamaged, BaselineMissing, BaselineTooNew, FileError
-from . import accepted, added_places, allowlist, baseline, earlier_baseline, own_files, programs, sweep
+from . import accepted, added_places, allowlist, baseline, earlier_baseline, image, own_files, programs, sight, sweep
 from .baseline import Baseline
 from .findings import Finding, Scan, create_finding
 from .inventory import Inventory, Reader, empty_inventory, merge
 from .items import Item
+from .known_lines import KnownLines
 from .packages import Database
 from .programs import run_guarded
 from .scan_state import ScanState
@@ -82,7 +83,9 @@ def scan_host(
     """
     problems: list[str] = []
     has_run = has_run or bool(scan_state.scan_count or scan_state.load_error)
-    old, state, findings = _load_baseline(settings.baseline_file, has_run=has_run)
+    is_new_machine = image.is_prepared(settings)
+    old, state, findings = _load_baseline(settings.baseline_file, has_run=has_run and not is_new_machine)
+    waits_for_setup = is_new_machine and not image.is_set_up()
     last_sweep = sweep.load(settings.sweep_file, old)
     amendments = Amendments(settings, old)
     known = frozenset([*old.listeners, *amendments.listeners] if old else ())
@@ -92,13 +95,16 @@ def scan_host(
         with programs.start(settings, root, known, last_sweep.pids) as running_programs:
             reader, inventory = collect_inventory(settings, root, old, last_sweep.privileged + amendments.privileged)
             scans = running_programs.finish()
-        if state == "none" and record:
+        if state == "none" and record and not waits_for_setup:
             try:
                 old = write_baseline(settings, reader, inventory.items, list_listeners(scans["listeners"]), now)
                 state = "written"
-                scans["listeners"] = Scan(list(settings.listeners.expired), scans["listeners"].blind_spots)
             except FileError as error:
                 problems.append(str(error))
+        if state == "written" or is_new_machine:
+            scans["listeners"] = Scan(list(settings.listeners.expired), scans["listeners"].blind_spots)
+        if old and record:
+            image.finish(settings)
         if old:
             old = complete_baseline(old, amendments, inventory, reader, scan_state.notes, now)
             findings += added_places.describe(settings.baseline_file, scan_state.notes)
@@ -111,9 +117,15 @@ def scan_host(
         database = reader.run_once(Database)
         database.previous = scan_state.notes.get("packages", {})
         accept = settings.accept_package_changes
-        changed = run_guarded(
-            "files", lambda: Scan(baseline.compare(old, inventory, reader, accept_package_changes=accept), [])
-        )
+
+        def compare_files() -> Scan:
+            lines = KnownLines(settings.state_directory)
+            found = baseline.compare(old, inventory, reader, lines, accept_package_changes=accept)
+            if old and record:
+                lines.refresh(old.items, inventory.items, reader, scan_state.notes)
+            return Scan(found, [])
+
+        changed = run_guarded("files", compare_files)
         # Without a baseline it is unknown whether earlier changes still exist, so their findings stay open.
         scans["files" if old else "files_without_baseline"] = Scan(
             changed.findings, [*inventory.blind_spots, *changed.blind_spots]
@@ -129,6 +141,9 @@ def scan_host(
         if accept:
             scans = _apply_exceptions(scans, database)
         scan_state.notes["packages"] = database.answers
+        if is_new_machine:
+            # The setup of a new machine may empty the image's logs.
+            scan_state.notes.pop("logs", None)
         scans["logs"] = run_guarded(
             "logs", lambda: logs.scan(reader.root, scan_state.notes.setdefault("logs", {}), now)
         )
@@ -164,6 +179,7 @@ def collect_inventory(
     def collect(reader: Reader) -> Inventory:
         try:
             inventory = merge(schedules.scan(reader), persistence.scan(reader, settings.persistence))
+            sight.add_hidden_places(reader, inventory)
             if old:
                 # These searches are incomplete, so a file that the baseline lacks may still be older than the baseline.
                 found = (

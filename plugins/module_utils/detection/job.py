@@ -12,10 +12,12 @@ from contextlib import ExitStack, suppress
 from typing import Any, Optional
 
 from ..base.errors import BaselineDamaged, BaselineMissing, BusyError, CustodesError, DetectionError, FileError
+from ..base.files import new_file
+from ..base.paths import remove_file
 from ..base.run_lock import locked
 from ..base.times import format_utc
 from ..notify import delivery, spool
-from . import added_places, baseline, earlier_baseline, programs, sweep
+from . import added_places, baseline, earlier_baseline, image, programs, records, sweep
 from . import alert_log as alerts
 from .baseline import Baseline
 from .findings import Finding, Scan, create_finding, one_line
@@ -30,6 +32,7 @@ from .host_scan import (
 )
 from .inventory import Inventory, Reader
 from .items import Change, diff_items
+from .known_lines import KnownLines
 from .programs import run_guarded
 from .rules import SEVERITIES
 from .scan_state import ScanState, back_up_damaged_file
@@ -298,6 +301,8 @@ def rebaseline(
 
     This also closes the findings about past events. Raises FileError, BusyError, DetectionError.
     """
+    from .change_findings import describe_change  # noqa: PLC0415 - most scans do not need it
+
     with locked(settings.state_directory, "scan"):
         old = None
         with suppress(BaselineMissing, BaselineDamaged):
@@ -310,12 +315,11 @@ def rebaseline(
         if old:
             old = complete_baseline(old, amendments, inventory, reader, scan_state.notes, now)
         changed = diff_items(old.items, inventory.items) if old else []
-        lines = [
-            baseline.describe_change(change, reader) for change in changed if not _is_unreadable(change, inventory)
-        ]
+        lines = [describe_change(change, reader) for change in changed if not _is_unreadable(change, inventory)]
         if old:
             lines += [f"Not in the old baseline: {path}" for path in added_places.list_newer(scan_state.notes)]
-            added = [name for name in listeners if name not in old.listeners and DETAIL not in name]
+            known = {record.partition(DETAIL)[0] for record in old.listeners}
+            added = [name for name in listeners if name not in known and DETAIL not in name]
             lines += [f"A listener was added: {name}" for name in added]
             modified = integrity.scan(reader, old.timestamp, last_sweep.modified, amendments.fingerprints, {})
             lines += [finding.summary for finding in modified.findings]
@@ -334,6 +338,7 @@ def rebaseline(
         if not old:
             back_up_damaged_file(settings.baseline_file)
         new = write_baseline(settings, reader, baseline.build_items(old, inventory), listeners, now)
+        KnownLines(settings.state_directory).update(new.items, reader)
         scan_state = ScanState.load(settings.state_file)
         if [finding for finding in past if scan_state.open_findings.pop(finding.fingerprint, None)]:
             scan_state.save(settings.state_file)
@@ -342,8 +347,16 @@ def rebaseline(
 
 def run_sweep(settings: Settings, now: float, root: str = "/") -> sweep.Sweep:
     """Sweep the host, and store the suspects for the next scan. Raises FileError, DetectionError."""
-    reader = Reader(root, settings.persistence.skip_directories)
-    return sweep.run(settings.sweep_file, baseline.load(settings.baseline_file), reader, now)
+    if image.is_prepared(settings):
+        return sweep.Sweep()
+    old = baseline.load(settings.baseline_file)
+    # systemd forgets a failure at a reboot, so the host's own record must show it.
+    mark = os.path.join(settings.state_directory, records.UNFINISHED_SWEEP)
+    with new_file(mark):
+        pass
+    result = sweep.run(settings.sweep_file, old, Reader(root, settings.persistence.skip_directories), now)
+    remove_file(mark)
+    return result
 
 
 def _is_unreadable(change: Change, inventory: Inventory) -> bool:

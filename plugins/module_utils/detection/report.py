@@ -9,14 +9,15 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from .accepted import can_accept
+from . import shown
 from .findings import one_line
-from .rules import SEVERITIES
+from .rules import SEVERITIES, can_accept
 
 MAX_LINES = 40
-"""Maximum number of lines for findings."""
+"""Maximum number of lines for findings, without the lines that they quote."""
 MAX_FINDINGS_PER_RULE = 5
 MAX_BLIND_SPOTS = 5
+_QUOTE = "    | "
 _DELIVERY = ("sent", "waiting", "rejected", "dropped")
 MAX_TEXT_LENGTH = 160
 """Maximum length of a subject or summary in characters."""
@@ -57,7 +58,7 @@ def _format_findings(findings: Sequence[Mapping[str, Any]]) -> list[str]:
     omitted = len(findings)
     for (severity, rule), members in sorted_groups:
         block = _format_group(severity, rule, members)
-        if len(lines) + len(block) > MAX_LINES:
+        if sum(not line.startswith(_QUOTE) for line in (*lines, *block)) > MAX_LINES:
             break
         lines += block
         omitted -= len(members)
@@ -75,6 +76,9 @@ def _format_group(severity: str, rule: str, members: Sequence[Mapping[str, Any]]
             since += f", ID {finding['id']}"
         lines += [f"  {_truncate(finding['subject'])}  [{since}]", f"    {_truncate(finding['summary'])}"]
         lines += _format_origin(finding.get("evidence") or {})
+        if can_accept(rule) and "id" in finding:
+            change = shown.read(finding)
+            lines += [_QUOTE + line for line in (*change.excerpt, change.caveat) if line]
     omitted = len(members) - MAX_FINDINGS_PER_RULE
     lines += [f"  and {omitted} more: custodes detect --json"] if omitted > 0 else []
     return lines if severity == "info" else [*lines, f"  Next step: {members[0]['advice']}"]

@@ -221,21 +221,28 @@ def _require(is_allowed: bool, path: str) -> None:
 
 
 def _read_mounts(root: str) -> dict[str, str]:
-    """Return mount points and types of the network, FUSE and kernel file systems, except for the root file system.
+    """Return mount points and types of the network, FUSE and kernel file systems, except for the root file system."""
+    return {
+        path: kind
+        for path, kind in _iter_mounts(root)
+        if path != "/" and (kind in _NETWORK_FILE_SYSTEMS or kind in _KERNEL_FILE_SYSTEMS or kind.startswith("fuse"))
+    }
 
-    Format reference: proc_pid_mountinfo(5).
-    """
+
+def list_mounts(root: str) -> list[str]:
+    """Return the mount points of this process."""
+    return list(dict(_iter_mounts(root)))
+
+
+def _iter_mounts(root: str) -> Iterator[tuple[str, str]]:
+    """Yield the path and the type of each mount. Format reference: proc_pid_mountinfo(5)."""
     try:
         with open(f"{root}/proc/self/mountinfo", "rb") as file:
             lines = os.fsdecode(file.read(_MAX_MOUNTINFO_BYTES)).split("\n")
     except OSError:
-        return {}
-    mounts: dict[str, str] = {}
+        return
     for line in lines:
-        before, _separator, after = line.partition(" - ")
-        kind = after.partition(" ")[0]
-        if kind in _NETWORK_FILE_SYSTEMS or kind in _KERNEL_FILE_SYSTEMS or kind.startswith("fuse"):
-            fields = before.split(" ")
-            mounts[re.sub(r"\\([0-7]{3})", lambda octal: chr(int(octal.group(1), 8)), fields[4])] = kind
-    mounts.pop("/", None)
-    return mounts
+        before, separator, after = line.partition(" - ")
+        if separator:
+            path = before.split(" ")[4]
+            yield re.sub(r"\\([0-7]{3})", lambda octal: chr(int(octal[1], 8)), path), after.partition(" ")[0]

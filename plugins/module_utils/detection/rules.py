@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from ..notify.events import SEVERITIES
 
-__all__ = ["RULES", "SEVERITIES", "Rule"]
+__all__ = ["RULES", "SEVERITIES", "Rule", "can_accept"]
 
 
 class Rule(NamedTuple):
@@ -187,7 +187,7 @@ RULES = {
     ),
     "persistence.unit": Rule(
         "medium", "T1543.002", "a change to a systemd unit, `rc.local` or an init script",
-        advice=_CHANGE_ADVICE, false_positives="software that was installed without a package; snapd mounts",
+        advice=_CHANGE_ADVICE, false_positives="software that was installed without a package, or as a snap",
         noun="A systemd unit or init script", deletion_severity="medium",
     ),
     "persistence.profile": Rule(
@@ -333,3 +333,12 @@ RULES = {
     ),
 }
 # fmt: on
+
+_ALWAYS_REPORTED = ("persistence.ld_preload", "persistence.uid0")
+
+
+def can_accept(rule: str) -> bool:
+    """Return whether the rule reports a change or a past event. A process or an outage is in no baseline."""
+    if rule not in RULES or rule in _ALWAYS_REPORTED:
+        return False
+    return bool(RULES[rule].noun) or RULES[rule].is_past_event or rule.startswith(("listener.", "file."))

@@ -35,8 +35,8 @@ from ..base.renamed import DETECTION_RULES, EVIDENCE, with_earlier_keys
 from ..base.times import format_utc
 from ..base.untrusted import load_json
 from ..notify.events import RULES_OF_ANY_USER
-from . import earlier_state
-from .accepted import Acceptance, compute_id
+from . import earlier_state, shown
+from .accepted import Acceptance
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES
 from .slots import Slots
@@ -236,7 +236,7 @@ class ScanState:
         """Return the open findings for the report: most severe first, then newest.
 
         They have the fields of an event except host, time and user_id. Their state is new, ongoing or reminded, and
-        their id is that of accepted.compute_id.
+        their id is that of shown.Shown.
         """
         ordered = sorted(
             self.open_findings.values(),
@@ -244,7 +244,7 @@ class ScanState:
         )
         findings = [{"state": entry.state, **_build_event_fields(entry)} for entry in ordered]
         for finding in findings:
-            finding["id"] = compute_id(finding)
+            finding["id"] = shown.read(finding).id
         return findings
 
     def close_accepted(self, acceptance: Acceptance, finding: Finding, host: str) -> None:

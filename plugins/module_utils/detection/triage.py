@@ -10,7 +10,9 @@ import re
 import stat
 from collections.abc import Collection, Sequence
 from contextlib import suppress
+from typing import Optional
 
+from . import snap_units
 from .findings import POSTPONED
 from .inventory import MAX_FILE_BYTES, Inventory, Reader
 from .items import Change
@@ -139,6 +141,8 @@ class Triage:
         is_root_only = is_system and not self._reader.find_users(path)
         if is_system and self._database and self._database.is_busy():
             return POSTPONED
+        if is_root_only and self._is_snap_refresh(change):
+            return "snapd writes and removes such units when it refreshes a snap."
         if after is None:
             return self._explain_deletion(change)
         if change.before and change.differences == ("mode",) and not re.search(_DEFENSE, path):
@@ -163,6 +167,28 @@ class Triage:
             if is_root_only and self._is_passive(path)
             else ""
         )
+
+    def _is_snap_refresh(self, change: Change) -> bool:
+        """A new service of a snap runs new code as root, so only a change to an existing one counts."""
+        path, before, after, differences = change
+        if after is None:
+            return snap_units.is_mount(path)
+        if after.kind == "link":
+            # snapd links each mount into the directories of its targets.
+            unit = f"/etc/systemd/system/{os.path.basename(path)}"
+            return after.note == unit and snap_units.has_mount_content(unit, self._read_snap_unit(unit))
+        content = self._read_snap_unit(path)
+        if before is None:
+            return snap_units.has_mount_content(path, content)
+        has_known_form = snap_units.has_mount_content(path, content) or snap_units.has_application_content(
+            path, content
+        )
+        return differences == ("content",) and has_known_form
+
+    def _read_snap_unit(self, path: str) -> Optional[bytes]:
+        item = self._inventory.items.get(path)
+        is_candidate = "snap" in path and item is not None and not item.uid and not item.mode & 0o022
+        return self._reader.read_evidence(path) if is_candidate else None
 
     def _explain_deletion(self, change: Change) -> str:
         path = change.path

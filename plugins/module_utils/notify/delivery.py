@@ -20,7 +20,7 @@ from ..net import transport
 from . import receivers
 from .events import SEVERITIES, Event
 from .receivers import Destination
-from .spool import Entry, Spool
+from .spool import HELD_SEVERITIES, Entry, Spool
 
 BACKOFF, MAX_BACKOFF, MAX_RETRY_AFTER = 60.0, 1800.0, 3600.0
 """Upper limit of the first backoff, upper limit of any backoff, and the longest Retry-After to honor, in seconds."""
@@ -28,9 +28,6 @@ MAX_PAUSE_SECONDS, MAX_PAUSES = 5.0, 3
 """Longest Retry-After (in seconds) that a delivery waits for, and the maximum number of such pauses per request."""
 MAX_REFUSALS = 60
 """Maximum refused requests per destination in one delivery. This is enough to retry a refused batch event by event."""
-
-_HELD_SEVERITIES = {"auto": SEVERITIES[:-1], "degraded": SEVERITIES, "always": ()}
-"""For each value of `when`, the severities that are not sent while the log store is ready."""
 
 _WRONG_DESTINATION_STATUSES = (401, 404, 405, 407, 410)
 """Status codes for a wrong URL or token. A single event can cause any other 4xx, such as 403 from a firewall."""
@@ -64,7 +61,7 @@ class Options(NamedTuple):
     def from_config(cls, config: Any, version: str = "") -> Options:
         """Validate the `delivery` section of the configuration. Raises ConfigError."""
         options = read(config, "delivery", _OPTIONS)
-        for name, values in (("when", (*_HELD_SEVERITIES,)), ("to", ("first", "all")), ("min_severity", SEVERITIES)):
+        for name, values in (("when", (*HELD_SEVERITIES,)), ("to", ("first", "all")), ("min_severity", SEVERITIES)):
             if options[name] not in values:
                 raise ConfigError(f"Configuration option 'delivery.{name}' must be one of {', '.join(values)}.")
         options["destinations"] = tuple(
@@ -131,7 +128,7 @@ def deliver(
     """
     names = [destination.name for destination in options.destinations]
     ready = store_state == "ready"
-    held_severities = _HELD_SEVERITIES[options.when] if ready else ()
+    held_severities = HELD_SEVERITIES[options.when] if ready else ()
     spool = Spool(spool_state, names, first_only=options.to == "first", held_severities=held_severities)
     sender = _Sender(spool, options, save, clock, sleep, post, jitter, monotonic)
     now = clock()

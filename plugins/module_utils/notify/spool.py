@@ -21,6 +21,9 @@ MAX_OPEN = 5000
 EVENTS_PER_TURN = 10
 """Number of events that one source can send, or keep in a full queue, before the other sources have their turn."""
 
+HELD_SEVERITIES = {"auto": SEVERITIES[:-1], "degraded": SEVERITIES, "always": ()}
+"""For each value of the option `when`, the severities that are not sent while the log store is ready."""
+
 Entry = dict[str, Any]
 
 
@@ -282,6 +285,13 @@ def problems(value: Mapping[str, Any]) -> list[Problem]:
         summary = f"{count} finding{'s' if count > 1 else ''} dropped: no webhook accepted them and the queue was full."
         result.append(Problem("delivery.dropped", "spool", summary, {"dropped": count}))
     return result
+
+
+def list_undelivered(value: Mapping[str, Any], when: str) -> list[Event]:
+    """Return the alerts in a saved spool that are due for a webhook, and that none has accepted."""
+    held = HELD_SEVERITIES.get(when, ()) if value.get("ready_since") is not None else ()
+    events = [entry["event"] for entry in value.get("queue", ()) if not entry["acked"]]
+    return [event for event in events if event["state"] != "resolved" and event["severity"] not in held]
 
 
 def _share_fairly(entries: list[Entry]) -> list[Entry]:

@@ -22,3 +22,18 @@ __host_detection_config: >-
     'allow': host_detection_allow | to_json | from_json,
     'delivery': host_detection_delivery,
   } }}
+__host_detection_request:
+  command: detect
+  path: "{{ __host_detection_agent }}"
+  interpreter: "{{ host_detection_python | default(omit, true) }}"
+  config: "{{ __host_detection_config }}"
+  credentials: "{{ host_detection_credentials }}"
+  units:
+    custodes-detection.service: "{{ lookup('ansible.builtin.template', 'custodes-detection.service') }}"
+    custodes-detection.timer: "{{ lookup('ansible.builtin.template', 'custodes-detection.timer') }}"
+    custodes-resident.service: "{{ lookup('ansible.builtin.template', 'custodes-resident.service') }}"
+    custodes-sweep.service: "{{ lookup('ansible.builtin.template', 'custodes-sweep.service') }}"
+    custodes-sweep.timer: "{{ lookup('ansible.builtin.template', 'custodes-sweep.timer') }}"
+  verify: "{{ host_detection_verify | bool }}"
+  state: "{{ host_detection_state }}"
+  purge: "{{ host_detection_purge | bool }}"

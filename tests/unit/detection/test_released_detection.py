@@ -1,12 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Open the files that the releases fec4a4d, 38bdca7f and 2a401dbb wrote for host detection and the watchdog.
+"""Open the files that the releases fec4a4d, 38bdca7f, 2a401dbb and 32a75d5d wrote for host detection and the watchdog.
 
 Each release wrote its samples as root, with simulated servers and a webhook that returned 503:
 
 - detection: `job.run` on the tree of the fixture `host`, again after /etc/cron.d/COMMIT was added, and `job.run_sweep`.
   The clock showed 2096, so that the files of a test are older than the baseline. For baseline-2023.json they are newer.
+- 32a75d5d, without a webhook: a baseline, the acceptance of a key and of a listener, and the finding /etc/cron.d/open.
 - watchdog: one `run` of the watchdog while Alertmanager returned 503.
 """
 
@@ -208,6 +209,25 @@ def test_baseline_and_sweep_open(host, commit, findings):
     assert list_findings(host.run()) == findings
 
 
+@as_root
+def test_acceptances_and_open_findings_outlast_the_upgrade(tmp_path):
+    host = Host(tmp_path)
+    host.now = NOW
+    host.state.mkdir(mode=0o700)
+    for name in ("baseline.json", "state.json", "accepted.json"):
+        install(host.state, f"32a75d5d/detection/{name}")
+    keys = write(host, "root/.ssh/authorized_keys", "ssh-ed25519 AAAA old\nssh-ed25519 BBBB accepted\n")
+    write(host, "proc/net/tcp", "  sl\n 0: 010200C0:1F90 00000000:0000 0A 0:0 0:0 0 0 0 77\n")
+    write(host, "etc/cron.d/open")
+    # Until the rollout, the released scanner must know the IDs that the controller shows.
+    assert scan_state.ScanState.load(host.scan_state).list_open_findings()[0]["id"] == "f8fe5202b61ee99e"
+    findings = [one for one in host.run()["findings"] if one["severity"] != "info"]
+    assert [(one["subject"], one["state"]) for one in findings] == [("/etc/cron.d/open", "ongoing")]
+    keys.write_text("ssh-ed25519 AAAA old\n")
+    (line,) = host.run()["findings"][0]["evidence"]["lines"]
+    assert (line[0], line.split()[-1]) == ("-", "accepted")
+
+
 def test_later_versions_are_refused_and_kept(host, monkeypatch):
     Path(host.settings.sweep_file).write_text('{"version": 99}')
     before = read_files(host.state)
@@ -246,7 +266,7 @@ def test_reports_have_their_earlier_keys(tmp_path, monkeypatch, command, kind):
     earlier = json.loads(install(tmp_path, f"fec4a4d/{kind}/memory.json").read_text())["memory"]["last_run"]
     path, out = tmp_path / "config.json", io.StringIO()
     path.write_text(json.dumps({**(WATCHDOG if command is Watchdog else {}), "state_directory": str(tmp_path)}))
-    modes = dict.fromkeys(("run", "check_config", "rebaseline", "sweep", "serve"), False)
+    modes = dict.fromkeys(("run", "check_config", "rebaseline", "prepare_image", "sweep", "serve"), False)
     monkeypatch.setattr("gc.disable", lambda: None)
     command.run(SimpleNamespace(config=str(path), last=True, json=True, accept=None, **modes), {}, out)
     assert json.loads(out.getvalue()).items() >= {**earlier, "blind_spots": []}.items()

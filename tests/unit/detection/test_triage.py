@@ -130,3 +130,77 @@ def test_a_rotation_is_no_wipe(tree: Tree, change: Callable[[Path], object], is_
     logs.scan(str(tree.root), checkpoints, 0)
     change(log)
     assert bool(logs.scan(str(tree.root), checkpoints, 1).findings) == is_wiped
+
+
+SNAP_MOUNT = "/etc/systemd/system/snap-amazon\\x2dssm\\x2dagent-{}.mount"
+SNAP_MOUNT_TEXT = """[Unit]
+Description=Mount unit for amazon-ssm-agent, revision {0}
+After=snapd.mounts-pre.target
+Before=snapd.mounts.target
+
+[Mount]
+What=/var/lib/snapd/snaps/amazon-ssm-agent_{0}.snap
+Where=/snap/amazon-ssm-agent/{0}
+Type=squashfs
+Options=nodev,ro,x-gdu.hide,x-gvfs-hide
+LazyUnmount=yes
+
+[Install]
+WantedBy=snapd.mounts.target
+WantedBy=multi-user.target
+"""
+SNAP_SERVICE = "/etc/systemd/system/snap.amazon-ssm-agent.amazon-ssm-agent.service"
+SNAP_SERVICE_TEXT = """[Unit]
+# Auto-generated, DO NOT EDIT
+Description=Service for snap application amazon-ssm-agent.amazon-ssm-agent
+Requires=snap-amazon\\x2dssm\\x2dagent-{0}.mount
+Wants=network.target
+After=snap-amazon\\x2dssm\\x2dagent-{0}.mount network.target snapd.apparmor.service
+X-Snappy=yes
+
+[Service]
+EnvironmentFile=-/etc/environment
+ExecStart=/usr/bin/snap run amazon-ssm-agent
+SyslogIdentifier=amazon-ssm-agent.amazon-ssm-agent
+Restart=always
+WorkingDirectory=/var/snap/amazon-ssm-agent/{0}
+TimeoutStopSec=60
+Type=simple
+KillMode=process
+
+[Install]
+WantedBy=multi-user.target
+"""
+
+
+def install_snap(tree: Tree, revision: int, old: str = "", new: str = "") -> None:
+    """Simulate snapd, which replaces the units of the earlier revision."""
+    for path in tree.real_path("/etc/systemd/system").rglob("snap-*"):
+        path.unlink()
+    mount = SNAP_MOUNT.format(revision)
+    tree.file(mount, SNAP_MOUNT_TEXT.format(revision).replace(old, new))
+    tree.file(SNAP_SERVICE, SNAP_SERVICE_TEXT.format(revision).replace(old, new))
+    for target in ("multi-user", "snapd.mounts"):
+        tree.link(f"/etc/systemd/system/{target}.target.wants/{Path(mount).name}", mount)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("", ""),
+        ("Where=/snap/amazon-ssm-agent/2", "Where=/usr/bin"),
+        ("/var/lib/snapd/snaps/", "/tmp/"),
+        ("nodev,ro", "bind"),
+        ("After=snapd.mounts-pre.target", "Wants=backdoor.service"),
+        ("Type=simple", "ExecStartPre=/tmp/x"),
+        ("Type=simple", "Environment=LD_PRELOAD=/tmp/x"),
+        ("snap run amazon-ssm-agent", "snap run --shell amazon-ssm-agent"),
+    ],
+)
+def test_a_refresh_of_a_snap_is_known_by_its_content(tree: Tree, old: str, new: str) -> None:
+    install_snap(tree, 1)
+    assert is_alert(tree, lambda host: install_snap(host, 2, old, new)) == bool(old)
+
+
+def test_a_new_service_of_a_snap_is_an_alert(tree: Tree) -> None:
+    assert is_alert(tree, lambda host: install_snap(host, 1))

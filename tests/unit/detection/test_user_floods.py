@@ -17,7 +17,6 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import (
     baseline,
     child,
-    excerpt,
     inventory,
     network,
     procfs,
@@ -37,6 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sockets import parse_tcp
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.spool import Spool
+from unit.detection.excerpts import extract_lines
 from unit.detection.proc_tree import Tree
 
 LONG_PATH = "/tmp" + ("/" + "\U0001f600" * 62) * 15
@@ -230,4 +230,4 @@ def test_items_from_unreadable_directories_are_limited(monkeypatch: pytest.Monke
 
 def test_key_command_of_sshd_is_masked() -> None:
     line = "AuthorizedKeysCommand /usr/bin/curl -u service:sesame https://keys/%u"
-    assert "sesame" not in excerpt.extract_lines("persistence.authorized_keys", line)[0]
+    assert "sesame" not in extract_lines("persistence.authorized_keys", line)[0]

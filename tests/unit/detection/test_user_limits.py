@@ -18,7 +18,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection imp
     budgets,
     child,
     commands,
-    excerpt,
     inventory,
     job,
     slots,
@@ -32,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     schedules,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
+from unit.detection.excerpts import extract_lines
 from unit.detection.tree import Tree
 
 UNITS = "/home/ada/.config/systemd/user"
@@ -216,7 +216,7 @@ def test_listener_on_another_address_does_not_hide_a_connection() -> None:
     ],
 )
 def test_evidence_masks_the_secrets_that_modules_hide(command: str) -> None:
-    (line,) = excerpt.extract_lines("schedule.cron", f"@reboot root {command}\n")
+    (line,) = extract_lines("schedule.cron", f"@reboot root {command}\n")
     for shown in (line, commands.format_command(command.replace(" ", "\0").encode())):
         assert "S3CR" not in shown
         assert command.split(maxsplit=1)[0] in shown

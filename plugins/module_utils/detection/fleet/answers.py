@@ -10,11 +10,11 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Optional
 
 from ...base.untrusted import MAX_TIME, DataError, check_types, load_json
-from ..accepted import compute_id, get_excerpt
+from .. import shown
 from ..findings import one_line
 from ..health import Problem
 from ..rules import SEVERITIES
-from .host import MAX_ANSWER_BYTES, MAX_ITEMS
+from .host import MAX_ANSWER_BYTES, MAX_ITEMS, MAX_UNDELIVERED
 
 UNREACHABLE, NO_ANSWER = "unreachable", "no answer"
 FIXES = {
@@ -31,21 +31,25 @@ FIXES = {
 }
 """Each kind of blindness, with its next step. No advice comes from a host."""
 
-_MAX_PROBLEMS, _MAX_EXCERPT_LINES, _MAX_TEXT_LENGTH = 20, 21, 500
+_MAX_PROBLEMS, _MAX_EXCERPT_LINES, _MAX_TEXT_LENGTH = 20, 25, 500
 _MIN_CLOCK_OFFSET = 60
 """A smaller difference between the clocks, in seconds, can be the travel time of the answer."""
 
 
-class Shown(NamedTuple):
-    """The part of a finding that is equal on all of its hosts."""
+class Group(NamedTuple):
+    """The part of a finding that is equal on all of its hosts. `id` is that of `shown` before its text was escaped."""
 
     id: str
-    severity: str
-    rule: str
-    subject: str
-    summary: str
-    excerpt: tuple[str, ...]
+    shown: shown.Shown
     is_open: bool
+
+
+class Sighting(NamedTuple):
+    """A finding on one host, with the host's own subject, and when it was first and last seen."""
+
+    subject: str
+    first: float
+    last: float
 
 
 class Accepted(NamedTuple):
@@ -61,14 +65,19 @@ class Answer:
     """One host. Times are seconds since the epoch, by the controller's clock.
 
     Attributes:
-        findings: when each finding was first and last seen.
+        undelivered: a line for each finding that no webhook has accepted.
+        machine: equal for all names of one running system, or "".
         omitted: number of findings that did not fit into the answer.
     """
 
     problems: list[Problem]
     scanned_at: float = 0
     cannot_notify: Optional[bool] = None
-    findings: dict[Shown, tuple[float, float]] = field(default_factory=dict)
+    webhook_problems: list[str] = field(default_factory=list)
+    undelivered: list[str] = field(default_factory=list)
+    skipped_directories: list[str] = field(default_factory=list)
+    machine: str = ""
+    findings: dict[Group, list[Sighting]] = field(default_factory=dict)
     omitted: int = 0
     gaps: list[tuple[float, float]] = field(default_factory=list)
     accepted: dict[Accepted, float] = field(default_factory=dict)
@@ -117,32 +126,43 @@ def _parse(content: Mapping[str, Any], received: float) -> Answer:
         raise DataError("it has an unknown problem")
     answer = Answer(problems, omitted=int(content["omitted"]))
     answer.cannot_notify = None if content["can_notify"] is None else not content["can_notify"]
+    answer.webhook_problems = _read_texts(content["webhook_problems"], MAX_UNDELIVERED)
+    answer.undelivered = _read_texts(content["undelivered"], MAX_UNDELIVERED + 1)
+    answer.skipped_directories = _read_texts(content["skipped_directories"], MAX_ITEMS)
+    answer.machine = _read_text(content["machine"])
     answer.scanned_at = read_time(content["scanned_at"]) if content["scanned_at"] else 0
     if not (problems or answer.scanned_at):
         raise DataError("it has neither a scan nor a problem")
     answer.gaps = [(read_time(start), read_time(end)) for start, end in _read_list(content["gaps"])]
     for one in _read_list(content["findings"]):
-        answer.findings[_read_finding(one)] = read_time(one["first_seen"]), read_time(one["last_seen"])
+        sighting = Sighting(_read_text(one["subject"]), read_time(one["first_seen"]), read_time(one["last_seen"]))
+        answer.findings.setdefault(_read_finding(one), []).append(sighting)
     for one in _read_list(content["accepted"]):
         accepted = Accepted._make(_read_text(one[name]) for name in Accepted._fields)
         answer.accepted[accepted] = read_time(one["time"])
     return answer
 
 
-def _read_finding(finding: Mapping[str, Any]) -> Shown:
+def _read_finding(finding: Mapping[str, Any]) -> Group:
     if finding["severity"] not in SEVERITIES:
         raise DataError("it has an unknown severity")
     check_types(finding["evidence"], dict)
-    lines = _read_list(get_excerpt(finding), _MAX_EXCERPT_LINES)
-    return Shown(
-        id=compute_id(finding),
-        severity=finding["severity"],
-        rule=_read_text(finding["rule"]),
-        subject=_read_text(finding["subject"]),
-        summary=_read_text(finding["summary"]),
-        excerpt=tuple(map(_read_text, lines)),
-        is_open=bool(finding["is_open"]),
+    check_types(finding["evidence"].get(shown.KEY, {}), dict)
+    change = shown.read(finding)
+    printable = shown.Shown(
+        rule=_read_text(change.rule),
+        severity=change.severity,
+        subject=_read_text(change.subject),
+        summary=_read_text(change.summary),
+        excerpt=tuple(_read_texts(list(change.excerpt), _MAX_EXCERPT_LINES)),
+        caveat=_read_text(change.caveat),
+        digest=_read_text(change.digest),
     )
+    return Group(change.id, printable, bool(finding["is_open"]))
+
+
+def _read_texts(value: Any, max_items: int) -> list[str]:
+    return list(map(_read_text, _read_list(value, max_items)))
 
 
 def _read_text(value: Any) -> str:

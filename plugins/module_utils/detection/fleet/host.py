@@ -5,22 +5,27 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
+import os
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Optional
 
 from ...base.errors import DetectionError, FileError
+from ...base.files import read_regular
 from ...base.times import parse_time
 from ...base.untrusted import DataError, load_json
-from .. import accepted
+from ...notify import spool
+from .. import accepted, shown
 from ..health import AGENT, SERVICE, Scanner
 from ..rules import SEVERITIES
 
 MAX_ITEMS = 200
 """Maximum number of findings, of gaps and of acceptances in an answer."""
 MAX_ANSWER_BYTES = 512 * 2**10
+MAX_UNDELIVERED = 10
 
 _FIELDS = ("fingerprint", "rule", "severity", "subject", "summary")
 
@@ -52,6 +57,10 @@ def describe(scanner: Scanner, seconds: Optional[float]) -> dict[str, Any]:
         "problems": problems,
         "scanned_at": parse_time(scanner.state.last_run.get("started")),
         "can_notify": scanner.can_notify() if scanner.is_installed else None,
+        "webhook_problems": scanner.list_webhook_problems()[:MAX_UNDELIVERED] if scanner.is_installed else [],
+        "undelivered": _list_undelivered(scanner) if scanner.is_installed else [],
+        "skipped_directories": ((scanner.config.get("persistence") or {}).get("skip_directories") or [])[:MAX_ITEMS],
+        "machine": _identify_machine(scanner.root),
         "findings": sent,
         "omitted": len(relevant) - len(sent),
         "gaps": gaps,
@@ -59,10 +68,30 @@ def describe(scanner: Scanner, seconds: Optional[float]) -> dict[str, Any]:
     }
 
 
+def _list_undelivered(scanner: Scanner) -> list[str]:
+    """Return a line for each of the most severe findings that wait for a webhook, even if they have ended."""
+    when = (scanner.config.get("delivery") or {}).get("when", "auto")
+    events = {one["fingerprint"]: one for one in reversed(spool.list_undelivered(scanner.state.delivery, when))}
+    ordered = sorted(events.values(), key=lambda event: (-_rank(event), event["time"]))
+    lines = [f"{one['severity']} {one['rule']}, {one['time']}: {one['subject']}" for one in ordered[:MAX_UNDELIVERED]]
+    rest = len(ordered) - len(lines)
+    return [*lines, f"and {rest} more"] if rest else lines
+
+
+def _identify_machine(root: str) -> str:
+    """Clones share a machine ID, and containers share a boot ID. One running system has one of each fact here."""
+    try:
+        boot = read_regular(f"{root}/proc/sys/kernel/random/boot_id", 64)
+        return hashlib.sha256(boot + os.fsencode(os.readlink(f"{root}/proc/self/ns/pid"))).hexdigest()[:16]
+    except OSError:
+        return ""
+
+
 def _reduce(finding: Mapping[str, Any], *, is_open: bool) -> dict[str, Any]:
+    evidence = finding.get("evidence") or {}
     return {
         **{name: finding[name] for name in _FIELDS},
-        "evidence": {"lines": accepted.get_excerpt(finding)},
+        "evidence": {name: evidence[name] for name in shown.EVIDENCE if name in evidence},
         "first_seen": parse_time(finding["first_seen"]),
         "last_seen": parse_time(finding["last_seen"]),
         "is_open": is_open,

@@ -48,18 +48,28 @@ def inspect(scanner: Scanner, request: str, directory: str, *, record: bool) -> 
         "has_exporter": bool(directory) and os.path.realpath(other or directory) in scanner.exporter_directories,
         "is_current": False,
         "problems": [],
+        "was_failing": False,
     }
     if not scanner.is_installed:
         return result
     current = {"format": FORMAT, "digest": _digest_host(scanner, request), "other_directory": other}
     if record and current != recorded:
         write_json(path, current)
-    problems = [message for _kind, message in scanner.check_last_scan()]
+    found = list(scanner.check_last_scan())
+    problems = [message for _kind, message in found]
+    result["was_failing"] = any(kind == "scan failing" for kind, _message in found) and _has_passed(scanner, path)
     needs_reload = any(unit.get("NeedDaemonReload") == "yes" for unit in scanner.units.values())
     needs_repair = needs_reload or any(scanner.check_files()) or any(scanner.check_timers())
     report = {**scanner.state.last_run, "findings": scanner.state.list_open_findings()}
     is_current = current == recorded and not needs_repair and not problems
     return {**result, "is_current": is_current, "problems": problems, "report": summarize_report(report)}
+
+
+def _has_passed(scanner: Scanner, record: str) -> bool:
+    """Return whether a rollout has ended well since the files last changed. If not, our change may be the cause."""
+    with suppress(OSError):
+        return all(os.stat(scanner.root + path).st_ctime_ns <= os.stat(record).st_mtime_ns for path in FILES)
+    return False
 
 
 def _choose_directory(scanner: Scanner, recorded: Mapping[str, Any]) -> str:

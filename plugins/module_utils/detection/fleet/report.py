@@ -24,7 +24,12 @@ MAX_TABLE_ROWS, MAX_PAGE_ROWS = 40, 1000
 _ROWS_PER_HOST = 5
 _GAPS_PER_HOST = 10
 _NAMES_PER_ROW = 10
+_SUBJECTS_PER_ROW = 3
 _SEVERITIES = {"critical": Level.BAD, "high": Level.BAD, "medium": Level.DOUBTFUL}
+_INCOMPLETE = Verdict("This view is incomplete, so not every host is known to be watched", Level.BAD)
+_WEBHOOK_FIX = Fix(
+    "Repair the webhook. The scans keep trying. For the details, run on the host:", "custodes detect --last"
+)
 
 Record = Mapping[str, Any]
 
@@ -44,8 +49,10 @@ def build_report(
     summary = SCALE.summarize(verdicts)
     if gaps:
         summary += f"; not scanned for a part of the period: {len(gaps)}"
+    incomplete = assessment["incomplete"]
     sections = {
         "Blind hosts": _list_blind(hosts, deploy, inventory),
+        "Nobody was notified": [_build_undelivered(host) for host in hosts if host["undelivered"]],
         "Findings": [_build_finding(finding, deploy) for finding in assessment["findings"]],
         "Times without a complete scan": gaps,
         "Accepted in the period": list(map(_build_acceptance, assessment["accepted"])),
@@ -53,14 +60,19 @@ def build_report(
     }
     return Report(
         title="Are the hosts clean?",
-        headline=_choose_headline(worst, has_gaps=bool(gaps)),
+        headline=_INCOMPLETE if incomplete else _choose_headline(worst, has_gaps=bool(gaps)),
         summary=summary,
         scope=[_describe_scope(assessment)],
-        attention=[*map(Notice, warnings), *_list_notices(hosts, deploy)],
+        attention=[
+            *_list_selection_notices(assessment, inventory),
+            *map(Notice, warnings),
+            *_list_notices(hosts, deploy),
+        ],
         sections=[_build_section(title, rows, limit) for title, rows in sections.items()],
         next_steps=[],
         scale=SCALE,
-        outcome=BLIND if gaps else worst,
+        outcome=BLIND if gaps or incomplete else worst,
+        obstacle=" ".join(incomplete),
     )
 
 
@@ -97,10 +109,31 @@ def _build_fix(advice: str, deploy: str) -> Fix:
     return Fix(advice, deploy if "run deploy_host_detection" in advice else "")
 
 
+def _list_options(inventory: Sequence[str]) -> list[str]:
+    return [word for source in inventory for word in ("-i", source)]
+
+
+def _list_selection_notices(assessment: Record, inventory: Sequence[str]) -> list[Notice]:
+    notices = []
+    if assessment["incomplete"]:
+        command = shlex.join(["ansible-inventory", *_list_options(inventory), "--graph"])
+        fix = Fix("Correct that, and assess again. To see the groups and their hosts, run:", command)
+        notices.append(Notice(" ".join([*assessment["incomplete"], "Missing hosts count as blind."]), fix))
+    for names in assessment["same_machine"][:_NAMES_PER_ROW]:
+        fix = Fix("If they should be different machines, only one is watched. Check ansible_host and DNS.")
+        notices.append(Notice(f"These names reach the same machine: {name_hosts(names)}.", fix))
+    return notices
+
+
 def _list_notices(hosts: Sequence[Record], deploy: str) -> list[Notice]:
     notices = []
-    if names := name_hosts([host["name"] for host in hosts if host["cannot_notify"]]):
-        notices.append(Notice(f"{names}: {CANNOT_NOTIFY}", Fix(command=deploy)))
+    without_way = [host["name"] for host in hosts if host["cannot_notify"] and not host["webhook_problems"]]
+    if without_way:
+        notices.append(Notice(f"{name_hosts(without_way)}: {CANNOT_NOTIFY}", Fix(command=deploy)))
+    # A host with waiting findings has a row with its webhooks' problems.
+    if failing := [host for host in hosts if host["webhook_problems"] and not host["undelivered"]]:
+        names, problem = name_hosts([host["name"] for host in failing]), failing[0]["webhook_problems"][0]
+        notices.append(Notice(f"{names}: The last request to a webhook has failed. {problem}", _WEBHOOK_FIX))
     if names := name_hosts([host["name"] for host in hosts if host["omitted_findings"]]):
         fix = Fix("On the host, run:", "custodes detect --json")
         notices.append(Notice(f"{names}: Not all findings fit into the answer.", fix))
@@ -114,10 +147,9 @@ def _list_blind(hosts: Sequence[Record], deploy: str, inventory: Sequence[str]) 
             kinds = ", ".join(dict.fromkeys(reason["kind"] for reason in reasons))
             details = " ".join(reason["message"] for reason in reasons)
             blind[kinds, details, reasons[0]["fix"]].append(host["name"])
-    options = [word for source in inventory for word in ("-i", source)]
     rows = []
     for (kinds, details, advice), names in blind.items():
-        ansible = shlex.join(["ansible", *options, names[0]])
+        ansible = shlex.join(["ansible", *_list_options(inventory), names[0]])
         # An installation trusts its hosts, so it must reach no others. The last --limit counts.
         limited = f"{deploy} --limit {shlex.quote(','.join(names))}"
         fix = _build_fix(advice.replace("ansible HOST", ansible), limited)
@@ -133,15 +165,34 @@ def _build_finding(finding: Record, deploy: str) -> Row:
     if finding["can_accept"]:
         accept = f"{deploy} -e host_detection_accept={finding['id']}"
         fix = Fix(f"{finding['advice']} If the change is legitimate, accept it:", accept)
+    details = [f"On {name_hosts(hosts)}, {_describe_times(finding)}.", finding["summary"]]
+    if len(finding["subjects"]) > 1:
+        details.append(f"Seen as: {name_hosts(finding['subjects'], _SUBJECTS_PER_ROW)}")
+    if finding["caveat"]:
+        details.append(finding["caveat"])
     return Row(
         finding["id"],
         Verdict(severity, _SEVERITIES.get(severity, Level.NEUTRAL)),
         Evidence(finding["subject"]),
         fix,
         aside=f"{finding['state']}, {len(hosts)} host{'s' * (len(hosts) > 1)}, {finding['rule']:.40}",
-        details=[f"On {name_hosts(hosts)}, {_describe_times(finding)}.", finding["summary"]],
+        details=details,
         excerpt=finding["excerpt"],
         members=hosts,
+    )
+
+
+def _build_undelivered(host: Record) -> Row:
+    seen = Evidence(
+        " ".join(["No webhook has accepted these findings, which may have ended.", *host["webhook_problems"]])
+    )
+    return Row(
+        host["name"],
+        Verdict("unsent", Level.BAD),
+        seen,
+        _WEBHOOK_FIX,
+        excerpt=host["undelivered"],
+        members=[host["name"]],
     )
 
 
@@ -161,9 +212,15 @@ def _list_clean(hosts: Sequence[Record]) -> list[Row]:
         return []
     names = [host["name"] for host in clean]
     oldest = min(host["scanned_at"] for host in clean)
-    seen = f"The last scan of each has no finding above the severity low. The oldest is from {oldest}."
-    evidence = Evidence(seen, f"{len(clean)} of {len(hosts)} selected hosts")
-    return [Row(name_hosts(names), SCALE.get(CLEAN), evidence, members=names)]
+    seen = (
+        "The last scan of each has succeeded, has no blind spot, and has no finding above the severity low. "
+        f"The oldest is from {oldest}."
+    )
+    covers = f"{len(clean)} of {len(hosts)} selected hosts"
+    if skipped := sorted({directory for host in clean for directory in host["skipped_directories"]}):
+        count = sum(bool(host["skipped_directories"]) for host in clean)
+        covers += f". On {count} of them, skip_directories excludes {name_hosts(skipped)}"
+    return [Row(name_hosts(names), SCALE.get(CLEAN), Evidence(seen, covers), members=names)]
 
 
 def _describe_gaps(gaps: Sequence[Record]) -> str:

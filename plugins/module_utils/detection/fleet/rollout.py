@@ -1,11 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Summarize a host detection rollout after each batch in a table, a JSON file and a list of unfinished hosts."""
+"""Order the hosts of a rollout, and summarize it after each batch in a table, a JSON file and a list of hosts."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
@@ -16,6 +16,7 @@ from ...base.files import explain, new_file, read_json, write_json
 from ...base.paths import make_directory
 from ...base.renamed import REPORTS, with_earlier_keys
 from ...base.text import escape_line
+from ...base.untrusted import DataError, check_types
 from ...notify.events import SEVERITIES
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
@@ -37,24 +38,53 @@ Hosts = dict[str, dict[str, Any]]
 
 
 class Batch(NamedTuple):
-    """One batch of a rollout.
+    """One batch of a rollout, and all that came before it.
 
     Attributes:
         hosts: the hosts in this batch.
-        all_hosts: all hosts of the rollout, in play order.
-        results: the results of this batch, by host.
-        unreachable: the error of each host that was unreachable before the first batch, and is in no batch.
+        all_hosts: the hosts of all batches, in play order.
+        results: the results so far, by host. They include those of the hosts that are in no batch.
+        excused: the hosts whose failure does not stop the rollout.
+        inventory: all known hosts. Their entries of an earlier run stay in the summary.
     """
 
     hosts: Sequence[str]
     all_hosts: Sequence[str]
     results: Mapping[str, Optional[Mapping[str, Any]]]
-    unreachable: Mapping[str, str] = {}
+    excused: Collection[str] = ()
+    inventory: Collection[str] = ()
 
-    @property
-    def is_first(self) -> bool:
-        """Whether this is the first batch. If so, any existing summary is from an earlier rollout."""
-        return set(self.all_hosts[:1]) <= set(self.hosts)
+
+class Plan(NamedTuple):
+    """The hosts of a rollout after their check.
+
+    Attributes:
+        batched: the hosts to change, in order.
+        settled: the other hosts, which are up to date or cannot be changed.
+        broken: for each host that had a problem before the rollout, the error with which the run may end.
+    """
+
+    batched: list[str]
+    settled: list[str]
+    broken: dict[str, str]
+
+
+def plan(results: Mapping[str, Optional[Mapping[str, Any]]]) -> Plan:
+    """Return the plan. Only the failure of a host that was sound says something about our change."""
+    sound, failing, settled, broken = [], [], [], {}
+    for host, result in results.items():
+        entry = summarize_host(result)
+        if entry["state"] in _FAILURE_STATES:
+            settled.append(host)
+            broken[host] = f"{host} was not changed: {entry['reason']} Repair the host, and run this playbook again."
+        elif not result or not result.get("needs_change"):
+            settled.append(host)
+        elif result["was_failing"]:
+            failing.append(host)
+            broken[host] = f"The scans of {host} failed before this run too. For the next step, run assess_hosts."
+        else:
+            sound.append(host)
+    return Plan([*sound, *failing], settled, broken)
 
 
 def name_hosts(hosts: Sequence[str], limit: int = 10) -> str:
@@ -80,39 +110,60 @@ def summarize_host(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
 
 
 def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = True) -> dict[str, Any]:
-    """Add a batch to the saved summary. Return the `format_table` lines and the batch's failure `reasons` by host.
+    """Save the summary. Return the `format_table` lines, and the `reasons` of the batch's failures that count, by host.
 
     `progress` is the line of totals if a later batch will show the whole table, and otherwise empty.
     If the directory cannot be written, the table includes a warning and the rollout continues.
     """
-    batch_outcomes = {host: summarize_host(batch.results.get(host)) for host in batch.hosts}
-    hosts: Hosts = {}
-    if write and not batch.is_first:
-        with suppress(FileNotFoundError, FileError):
-            hosts = dict(read_json(directory / SUMMARY).get("hosts") or {})
-    hosts.update(batch_outcomes)
-    for host, message in batch.unreachable.items():
-        hosts[host] = summarize_host({"unreachable": True, "msg": message})
-    all_hosts = dict.fromkeys([*batch.all_hosts, *batch.unreachable])
-    unfinished = [host for host in all_hosts if hosts.get(host, {}).get("state", "failed") in _FAILURE_STATES]
+    hosts = {host: summarize_host(result) for host, result in batch.results.items()}
+    failed = [host for host, entry in hosts.items() if entry["state"] in _FAILURE_STATES]
     waiting = [host for host in batch.all_hosts if host not in hosts]
+    counted = [host for host in failed if host not in batch.excused]
     lines = format_table(hosts, waiting)
     # Ansible also counts the failures of earlier batches when it decides to stop.
-    may_stop = any(host in hosts and host not in batch.unreachable for host in unfinished)
-    is_last = set(batch.all_hosts[-1:]) <= set(batch.hosts)
-    progress = "" if may_stop or is_last else lines[-1]
+    progress = "" if counted or not waiting else lines[-1]
     if silent := [host for host, entry in hosts.items() if entry.get("cannot_notify")]:
         lines += ["", f"{name_hosts(silent)}: {CANNOT_NOTIFY}"]
     if write:
+        earlier = _read_earlier(directory, set(batch.inventory).difference(hosts, waiting))
         try:
-            _write(directory, hosts, unfinished, now)
-            lines += ["", f"Full summary: {directory / SUMMARY}"]
-            lines += [f"To continue, add: --limit @{directory / UNFINISHED}"] if unfinished else []
+            _write(directory, hosts, earlier, [*failed, *waiting], now)
         except FileError as error:
             lines += ["", f"The summary was not saved. {error}"]
             progress = ""
-    failed = {host: entry["reason"] for host, entry in batch_outcomes.items() if entry["state"] in _FAILURE_STATES}
-    return {"table": lines, "reasons": failed, "progress": progress}
+        else:
+            lines += ["", *_describe_files(directory, earlier, is_finished=not (failed or waiting))]
+    reasons = {host: hosts[host]["reason"] for host in counted if host in batch.hosts}
+    return {"table": lines, "reasons": reasons, "progress": progress}
+
+
+def _read_earlier(directory: Path, names: Collection[str]) -> Hosts:
+    """Return the saved entries of these hosts, each with the time of its run."""
+    with suppress(FileNotFoundError, FileError, DataError):
+        saved = read_json(directory / SUMMARY)
+        check_types(saved.get("hosts"), {str: {"counts": {str: int}}})
+        entries = saved.get("hosts") or {}
+        return {host: {"updated": saved.get("updated"), **entry} for host, entry in entries.items() if host in names}
+    return {}
+
+
+def _describe_files(directory: Path, earlier: Hosts, *, is_finished: bool) -> list[str]:
+    lines = [f"Full summary: {directory / SUMMARY}"]
+    if earlier:
+        lines.append(f"It also has {_count_hosts(len(earlier))} of earlier runs. Findings: {_count_findings(earlier)}.")
+    if not is_finished:
+        lines.append(f"To continue, add: --limit @{directory / UNFINISHED}")
+    return lines
+
+
+def _count_hosts(count: int) -> str:
+    return f"{count} host{'s' * (count != 1)}"
+
+
+def _count_findings(hosts: Mapping[str, Mapping[str, Any]]) -> str:
+    counts = [entry.get("counts") or {} for entry in hosts.values()]
+    totals = {name: sum(one.get(name, 0) for one in counts) for name in _SEVERITY_ORDER}
+    return ", ".join(f"{count} {name}" for name, count in totals.items() if count) or "none"
 
 
 def format_table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str]) -> list[str]:
@@ -125,28 +176,25 @@ def format_table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str])
         lines.append(f"and {len(sorted_hosts) - MAX_ROWS} more hosts, none in a worse state")
     states = [entry["state"] for entry in hosts.values()]
     done_count = len(states) - sum(states.count(state) for state in _FAILURE_STATES)
-    totals = {
-        name: sum((entry.get("counts") or {}).get(name, 0) for entry in hosts.values()) for name in _SEVERITY_ORDER
-    }
-    findings = ", ".join(f"{count} {name}" for name, count in totals.items() if count) or "none"
     progress = f"{done_count} done ({states.count('changed')} changed), " + ", ".join(
         f"{states.count(state)} {state}" for state in _FAILURE_STATES
     )
-    total = len(hosts) + len(waiting)
+    total = _count_hosts(len(hosts) + len(waiting))
     return [
         *map(escape_line, lines),
         "",
-        f"{total} host{'s' * (total != 1)}: {progress}, {len(waiting)} not tried yet. Findings: {findings}.",
+        f"{total}: {progress}, {len(waiting)} not tried yet. Findings: {_count_findings(hosts)}.",
     ]
 
 
-def _write(directory: Path, hosts: Hosts, unfinished: Iterable[str], now: datetime) -> None:
+def _write(directory: Path, hosts: Hosts, earlier: Hosts, unfinished: Iterable[str], now: datetime) -> None:
     try:
         make_directory(directory)
     except OSError as error:
         raise FileError(f"Cannot create {directory}: {explain(error)}. Choose a directory that is writable.") from error
     hosts = {host: with_earlier_keys(entry, REPORTS["detect"]) for host, entry in hosts.items()}
-    write_json(directory / SUMMARY, {"version": 1, "updated": now.strftime("%Y-%m-%dT%H:%M:%SZ"), "hosts": hosts})
+    updated = now.strftime("%Y-%m-%dT%H:%M:%SZ")
+    write_json(directory / SUMMARY, {"version": 1, "updated": updated, "hosts": {**earlier, **hosts}})
     with new_file(directory / UNFINISHED) as file:
         file.write("".join(f"{host}\n" for host in unfinished).encode())
 

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Optional
 
@@ -14,9 +14,8 @@ from ...base.durations import parse_duration
 from ...base.errors import ConfigError
 from ...base.renamed import DETECTION_RULES
 from ...base.times import format_utc, normalize_time, parse_timestamp
-from ..accepted import can_accept
-from ..rules import RULES, SEVERITIES
-from .answers import FIXES, Accepted, Answer, Shown
+from ..rules import RULES, SEVERITIES, can_accept
+from .answers import FIXES, Accepted, Answer, Group, Sighting
 
 FORMAT = 1
 BLIND, FINDINGS, CLEAN = VERDICTS = ("blind", "findings", "clean")
@@ -41,24 +40,39 @@ def parse_start(since: object, now: float) -> Optional[float]:
     return start
 
 
-def assess(answers: Iterable[tuple[str, Answer]], now: float, start: Optional[float], selection: str) -> dict[str, Any]:
-    """Return the assessment. `selection` is the host pattern with the value of --limit."""
+def assess(
+    answers: Iterable[tuple[str, Answer]],
+    now: float,
+    start: Optional[float],
+    selection: str,
+    incomplete: Sequence[str] = (),
+) -> dict[str, Any]:
+    """Return the assessment.
+
+    Args:
+        selection: the host pattern with the value of --limit.
+        incomplete: the reasons why hosts may be missing from the answers.
+    """
     hosts = []
-    findings: dict[Shown, dict[str, tuple[float, float]]] = defaultdict(dict)
+    machines: dict[str, list[str]] = defaultdict(list)
+    findings: dict[Group, dict[str, list[Sighting]]] = defaultdict(dict)
     acceptances: dict[Accepted, dict[str, float]] = defaultdict(dict)
     for name, answer in answers:
         hosts.append(_describe_host(name, answer))
-        for finding, times in answer.findings.items():
-            findings[finding][name] = times
+        machines[answer.machine].append(name)
+        for group, sightings in answer.findings.items():
+            findings[group][name] = sightings
         for accepted, time in answer.accepted.items():
             acceptances[accepted][name] = time
-    rows = [_describe_finding(finding, times) for finding, times in findings.items()]
+    rows = [_describe_finding(group, by_host) for group, by_host in findings.items()]
     accepted_rows = [_describe_acceptance(accepted, times) for accepted, times in acceptances.items()]
     return {
         "format": FORMAT,
         "assessed_at": format_utc(now),
         "since": format_utc(start) if start else None,
         "selection": selection,
+        "incomplete": list(incomplete),
+        "same_machine": [names for machine, names in machines.items() if machine and len(names) > 1],
         "hosts": sorted(hosts, key=lambda host: VERDICTS.index(host["verdict"])),
         "findings": sorted(rows, key=_order_finding),
         "accepted": sorted(accepted_rows, key=lambda row: len(row["hosts"])),
@@ -68,8 +82,8 @@ def assess(answers: Iterable[tuple[str, Answer]], now: float, start: Optional[fl
 def _decide(answer: Answer) -> str:
     if answer.problems:
         return BLIND
-    needs_attention = any(finding.severity not in _HARMLESS_SEVERITIES for finding in answer.findings)
-    return FINDINGS if needs_attention or answer.omitted else CLEAN
+    needs_attention = any(group.shown.severity not in _HARMLESS_SEVERITIES for group in answer.findings)
+    return FINDINGS if needs_attention or answer.omitted or answer.undelivered else CLEAN
 
 
 def _describe_host(name: str, answer: Answer) -> dict[str, Any]:
@@ -81,28 +95,36 @@ def _describe_host(name: str, answer: Answer) -> dict[str, Any]:
         "gaps": [{"from": format_utc(start), "to": format_utc(end)} for start, end in answer.gaps],
         "omitted_findings": answer.omitted,
         "cannot_notify": answer.cannot_notify,
+        "webhook_problems": answer.webhook_problems,
+        "undelivered": answer.undelivered,
+        "skipped_directories": answer.skipped_directories,
     }
 
 
-def _describe_finding(finding: Shown, times: Mapping[str, tuple[float, float]]) -> dict[str, Any]:
-    rule = RULES.get(DETECTION_RULES.get(finding.rule, finding.rule))
-    if not finding.is_open:
+def _describe_finding(group: Group, by_host: Mapping[str, Sequence[Sighting]]) -> dict[str, Any]:
+    change = group.shown
+    rule = RULES.get(DETECTION_RULES.get(change.rule, change.rule))
+    if not group.is_open:
         advice = "Find out what caused it and what ended it. The evidence is in alerts.log on the host."
     else:
         advice = rule.advice if rule else "On the host, run: custodes detect --last"
+    sightings = [one for own in by_host.values() for one in own]
+    subjects = list(dict.fromkeys(one.subject for one in sightings))
     return {
-        "id": finding.id,
-        "state": "open" if finding.is_open else "ended",
-        "severity": finding.severity,
-        "rule": finding.rule,
-        "subject": finding.subject,
-        "summary": finding.summary,
-        "excerpt": list(finding.excerpt),
-        "hosts": list(times),
-        "first_seen": format_utc(min(first for first, _last in times.values())),
-        "last_seen": format_utc(max(last for _first, last in times.values())),
+        "id": group.id,
+        "state": "open" if group.is_open else "ended",
+        "severity": change.severity,
+        "rule": change.rule,
+        "subject": subjects[0] if len(subjects) == 1 else change.subject,
+        "subjects": subjects,
+        "summary": change.summary,
+        "excerpt": list(change.excerpt),
+        "caveat": change.caveat,
+        "hosts": list(by_host),
+        "first_seen": format_utc(min(one.first for one in sightings)),
+        "last_seen": format_utc(max(one.last for one in sightings)),
         "advice": advice,
-        "can_accept": finding.is_open and can_accept(finding.rule),
+        "can_accept": group.is_open and can_accept(change.rule),
     }
 
 

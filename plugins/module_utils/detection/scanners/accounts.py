@@ -100,6 +100,11 @@ def parse(text: str) -> list[Account]:
     return accounts
 
 
+def read_group_names(reader: Reader) -> dict[str, str]:
+    """Return the name of each group by its ID. Call this through `reader.run_once`."""
+    return {row[2]: row[0] for row in reversed(_read_rows(reader, empty_inventory(), GROUP, 3))}
+
+
 def add_items(reader: Reader, inventory: Inventory) -> None:
     """Add an item for each account, and for each member of ROOT_GROUPS. Format references: shadow(5), group(5)."""
     host_accounts, errors = reader.run_once(read)[::2]

@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from ...base import receipts
+from .. import shown
 from ..findings import UNCHECKED, Finding, Scan, create_finding
 from ..inventory import Reader
 from ..packages import Database
@@ -100,6 +101,10 @@ def _make_finding(path: str, content: str, package: str, database: Database) -> 
     if package:
         rule, summary = "file.modified", f"{path} differs from the file in the package {package}."
     key = [path, content]
+    caveat = f"Not shown, but part of this ID: the content. Its SHA-256, owner and mode, or its target: {content}"
+    evidence: dict[str, Any] = {shown.KEY: shown.describe(key, caveat=caveat)}
     if database.is_busy() or database.problems:
-        return create_finding(rule, path, f"{summary} {UNCHECKED}", {}, key, "low")
-    return create_finding(rule, path, summary, {"package": package} if package else {}, key)
+        return create_finding(rule, path, f"{summary} {UNCHECKED}", evidence, key, "low")
+    if package:
+        evidence["package"] = package
+    return create_finding(rule, path, summary, evidence, key)

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple, Optional, Union
 
 from ...base.errors import ConfigError
 from ...base.settings import Kind, read
-from .. import allowlist
+from .. import allowlist, shown
 from ..findings import Finding, Scan, create_finding, one_line
 from ..network import Owners
 from ..procfs import Proc
@@ -26,7 +26,7 @@ from ..sockets import Socket, format_address, format_endpoint
 from . import applications
 from .known_listeners import KNOWN_LISTENERS
 from .origins import Origin, OriginFinder
-from .random_ports import DETAIL, VacatedPorts, format_detail
+from .random_ports import DETAIL, VacatedPorts, format_detail, list_covering_details
 from .signs import DELETED, UPDATE_SUFFIX, get_program
 
 ENTRY: Mapping[str, tuple[Kind, Any]] = {
@@ -41,6 +41,7 @@ ENTRY: Mapping[str, tuple[Kind, Any]] = {
 
 _UNKNOWN = "an unknown program"
 _AFTER_ALL_PIDS = 2**31
+_WILDCARDS = ("0.0.0.0", "::")  # noqa: S104 - only compared
 
 Network = tuple[int, int, int]
 """Address length in bytes, network address as an integer, and network mask as an integer."""
@@ -181,12 +182,20 @@ def get_identity(key: Sequence[str]) -> str:
 
 def list_records(finding: Finding) -> list[str]:
     """Return the entries of a listener for the baseline: its identity, and the detail that outlasts a random port."""
+    return list(dict.fromkeys([get_identity(finding.key), get_exact_record(finding)]))
+
+
+def get_exact_record(finding: Finding) -> str:
+    """Return the entry that allows only the application of a finding, and on no more addresses than it has now."""
     identity = get_identity(finding.key)
     if "address" not in finding.evidence:
-        return [identity]
-    is_wildcard = finding.evidence["address"] in ("0.0.0.0", "::")  # noqa: S104 - only compared
-    detail = format_detail(finding.evidence.get("application_id", ""), is_wildcard=is_wildcard)
-    return [identity, identity + DETAIL + detail]
+        return identity
+    is_wildcard = finding.evidence["address"] in _WILDCARDS
+    return identity + DETAIL + format_detail(finding.evidence.get("application_id", ""), is_wildcard=is_wildcard)
+
+
+def _is_wildcard(socket: Socket) -> bool:
+    return format_address(socket.address) in _WILDCARDS
 
 
 def find_exception(program: str, socket: Socket) -> tuple[str, ...]:
@@ -222,6 +231,7 @@ class _OwnerChecker:
         self._proc, self._uses_defaults = proc, options.defaults
         # A baseline of an earlier release can name a replaced program with the suffix of its update.
         self._known = {*known, *(re.sub(rf"{UPDATE_SUFFIX}(?= \(user \d+\)\Z)", "", name) for name in known)}
+        self._exactly_known = {record.partition(DETAIL)[0] for record in self._known if DETAIL in record}
         self._vacated = VacatedPorts(self._known, sockets, proc.network.ephemeral_ports())
         self._get_application = lru_cache(maxsize=64)(partial(applications.identify, proc))
         self._knows_all_owners = False
@@ -250,8 +260,10 @@ class _OwnerChecker:
             )
         self._knows_all_owners = not (owners.permission_denied or owners.truncated)
         findings = []
+        # The widest socket of a listener stands for its others.
+        widest_first = sorted(sockets, key=_is_wildcard, reverse=True)
         # Older processes usually have lower IDs. They get the vacated ports, so the finding names the newcomer.
-        for socket in sorted(sockets, key=lambda one: int(owners.pid_by_inode.get(one.inode, _AFTER_ALL_PIDS))):
+        for socket in sorted(widest_first, key=lambda one: int(owners.pid_by_inode.get(one.inode, _AFTER_ALL_PIDS))):
             if not self._quota.admit(socket.uid):
                 continue
             finding = self._check_socket(socket, owners.pid_by_inode.get(socket.inode))
@@ -270,7 +282,7 @@ class _OwnerChecker:
                 return None
         # The key has no address, so that the IPv4 and IPv6 sockets of a listener are one finding.
         key = (socket.protocol, "loopback" if socket.loopback else "*", str(socket.port), program, str(socket.uid))
-        if key in self._seen or get_identity([one_line(part, 4096) for part in key]) in self._known:
+        if key in self._seen or self._is_known(socket, pid, key):
             return None
         endpoint = format_endpoint(socket.address, socket.port)
         rule = "listener.unexpected_loopback" if socket.loopback else "listener.unexpected"
@@ -301,10 +313,37 @@ class _OwnerChecker:
                 "port": socket.port,
                 "program": program,
                 "user": user,
+                shown.KEY: self._describe_listener(socket, program, user),
                 **self._evidence.get(pid or "", {}),
             },
             key,
         )._replace(user=socket.uid, unless_packaged=exception)
+
+    def _is_known(self, socket: Socket, pid: Optional[str], key: Sequence[str]) -> bool:
+        identity = get_identity([one_line(part, 4096) for part in key])
+        if identity in self._known:
+            return True
+        if identity not in self._exactly_known:
+            return False
+        application = one_line(self._get_application(pid)) if pid else ""
+        details = list_covering_details(application, is_wildcard=_is_wildcard(socket))
+        return any(identity + DETAIL + detail in self._known for detail in details)
+
+    def _describe_listener(self, socket: Socket, program: str, user: str) -> dict[str, str]:
+        """Return what an acceptance allows. It covers neither the host's own address nor a random port's number."""
+        protocol = socket.protocol
+        if protocol in ("raw", "packet"):
+            subject = f"{protocol} {socket.port} {program}"
+            summary = f"{program} reads network traffic from a {protocol} socket, as the user {user}."
+        else:
+            host, place = ("*", "all addresses") if _is_wildcard(socket) else ("ADDRESS", "one address of its host")
+            if socket.loopback:
+                host, place = "loopback", "loopback"
+            is_random = program != _UNKNOWN and self._vacated.is_random(socket.port, program)
+            port = "a random port" if is_random else f"port {socket.port}"
+            subject = f"{protocol} {host}:{'RANDOM' if is_random else socket.port} {program}"
+            summary = f"{program} listens on {port} ({protocol}) of {place}, as the user {user}."
+        return shown.describe([subject, user, _is_wildcard(socket)], subject=subject, summary=summary)
 
     def _has_moved(self, socket: Socket, pid: Optional[str], key: Sequence[str]) -> bool:
         """Return whether the socket replaces a listener of the baseline that had another random port."""
@@ -314,7 +353,7 @@ class _OwnerChecker:
             return False
         application = self._get_application(pid) if pid else ""
         printable_key = [one_line(part, 4096) for part in key]
-        return self._vacated.claim(printable_key, application, is_wildcard=not any(socket.address))
+        return self._vacated.claim(printable_key, application, is_wildcard=_is_wildcard(socket))
 
     def _has_origin(self, pid: Optional[str], script: Optional[str], unit: Optional[str]) -> bool:
         if script is None and unit is None:

@@ -26,6 +26,11 @@ def format_detail(application: str, *, is_wildcard: bool) -> str:
     return f"{addresses} {application}".rstrip()
 
 
+def list_covering_details(application: str, *, is_wildcard: bool) -> list[str]:
+    """Return the details that allow such a listener: its own, and that of a listener on all addresses."""
+    return [format_detail(application, is_wildcard=is_wildcard), format_detail(application, is_wildcard=True)]
+
+
 class VacatedPorts:
     """The random ports of the baseline that are closed now. `ephemeral` is the kernel's first and last random port."""
 
@@ -34,15 +39,16 @@ class VacatedPorts:
         self._details_by_owner: dict[tuple[str, ...], list[str]] = {}
         details = dict(record.split(DETAIL, 1) for record in known if DETAIL in record)
         open_ports = {(socket.protocol, socket.port, socket.uid) for socket in sockets}
-        for record in known:
+        for record in {*known, *details}:
             if match := re.fullmatch(_IDENTITY, record):
                 protocol, scope, port, program, uid = match.groups()
                 is_closed = (protocol, int(port), int(uid)) not in open_ports
-                if is_closed and self._is_random(int(port), program):
+                if is_closed and self.is_random(int(port), program):
                     vacated = self._details_by_owner.setdefault((protocol, scope, program, uid), [])
                     vacated.append(details.get(record, ""))
 
-    def _is_random(self, port: int, program: str) -> bool:
+    def is_random(self, port: int, program: str) -> bool:
+        """Return whether a program may get another port at its next start."""
         first, last = self._ephemeral
         if first <= port <= last:
             return True
@@ -54,12 +60,10 @@ class VacatedPorts:
         """Use up a vacated port for the listener with this finding key. Return whether there was one."""
         protocol, scope, port, program, uid = key
         vacated = self._details_by_owner.get((protocol, scope, program, uid))
-        if not vacated or not self._is_random(int(port), program):
+        if not vacated or not self.is_random(int(port), program):
             return False
-        same = format_detail(application, is_wildcard=is_wildcard)
-        wider = format_detail(application, is_wildcard=True)
         # A baseline of release 1.2.0 or earlier has no details.
-        for detail in (same, wider, ""):
+        for detail in (*list_covering_details(application, is_wildcard=is_wildcard), ""):
             if detail in vacated:
                 vacated.remove(detail)
                 return True

@@ -40,6 +40,7 @@ class Host(Tree):
         self.units = {name: {"Id": name, **running} for name in health.UNITS}
         # The files of a test are then newer than the baseline.
         self.now = int(time.time()) - 7200
+        self.start_unit(health.TIMER)
         self.scan()
 
     @property
@@ -52,13 +53,20 @@ class Host(Tree):
         self.directory(path.rpartition("/")[0])
         put(str(self.real_path(path)), None if text is None else Content(text.encode(), 0o755), **options)
 
+    def start_unit(self, name):
+        self.units[name]["InactiveExitTimestamp"] = time.strftime("%a %F %T UTC", time.gmtime(self.now))
+
     def scan(self, after=300):
         """Return the ID of each finding by its subject."""
         self.now += after
+        self.start_unit(health.SERVICE)
         with self.monkeypatch.context() as patch:
             patch.setattr(time, "time", lambda: self.now)
             report = job.run(self.settings, "1.2.3", lambda: self.now, str(self.root))
         return {one["subject"]: one["id"] for one in report["findings"] if one["severity"] != "info"}
+
+    def rebaseline(self):
+        job.rebaseline(self.settings, self.now, lambda _lines: True, str(self.root))
 
     def accept(self, *ids):
         return [one.id for one in accept(self.settings, ids, "ada", self.now, str(self.root))]

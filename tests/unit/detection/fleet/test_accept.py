@@ -9,7 +9,7 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, DetectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import accepted, job
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import accepted
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import acceptance
 
 pytestmark = pytest.mark.slow
@@ -34,9 +34,9 @@ def test_an_id_accepts_only_that_content_and_nothing_else(make_host, path):
 
 
 def test_a_file_that_changed_after_the_view_is_not_accepted(host):
-    host.file(KEYS, "# the new colleague\n")
+    host.file(KEYS, "ssh-ed25519 AAAA colleague\n")
     seen = host.scan()[KEYS]
-    host.file(KEYS, "# an intruder\n")
+    host.file(KEYS, "ssh-ed25519 BBBB colleague\n")
     assert host.accept(seen) == []
     assert KEYS in host.scan()
 
@@ -87,7 +87,7 @@ def test_an_acceptance_ends_with_its_baseline(host):
     host.file(KEYS, "x")
     host.accept(host.scan()[KEYS])
     host.real_path(KEYS).unlink()
-    job.rebaseline(host.settings, host.now, lambda _lines: True, str(host.root))
+    host.rebaseline()
     host.file(KEYS, "x")
     assert KEYS in host.scan()
 

@@ -5,9 +5,12 @@
 
 from __future__ import annotations
 
+import os
+
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import exporter, health
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import installation
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import fitness, installation
 from unit.detection.tree import Tree
 
 FLAG = "--collector.textfile.directory"
@@ -57,3 +60,31 @@ def test_a_host_is_skipped_only_while_nothing_has_changed(host, disturb):
     assert is_current()
     disturb(host)
     assert not is_current()
+
+
+@pytest.mark.slow
+def test_a_failing_scanner_is_excused_only_if_its_files_have_passed_a_rollout(host):
+    def was_failing(record=False):
+        return installation.inspect(host.scanner(), "digest", "", record=record)["was_failing"]
+
+    assert not was_failing(record=True)
+    host.units[health.SERVICE].update(Result="oom-kill")
+    assert was_failing()
+    os.utime(host.real_path("/state/installed.json"), (0, 0))
+    assert not was_failing()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("disturb", "interpreter", "words"),
+    [
+        (lambda host: host.monkeypatch.setattr(fitness, "MIN_FREE_BYTES", 2**62), "", "is full"),
+        (lambda host: host.real_path("/log").chmod(0o777), "", "/log"),
+        (lambda _host: None, "/no/python", "/no/python"),
+    ],
+)
+def test_a_broken_host_is_found_before_the_change(host, disturb, interpreter, words):
+    fitness.check_installation(host.scanner(), ["/state", "/log"], "")
+    disturb(host)
+    with pytest.raises(DetectionError, match=words):
+        fitness.check_installation(host.scanner(), ["/state", "/log"], interpreter)

@@ -35,7 +35,8 @@ RESULTS: dict[str, dict[str, Any]] = {
 
 
 def make_batch(*hosts: str) -> summary.Batch:
-    return summary.Batch(hosts, ALL_HOSTS, {host: RESULTS[host] for host in hosts})
+    tried = ALL_HOSTS[: ALL_HOSTS.index(hosts[-1]) + 1]
+    return summary.Batch(hosts, ALL_HOSTS, {host: RESULTS[host] for host in tried}, inventory=ALL_HOSTS)
 
 
 def read_unfinished_hosts(directory: Path) -> list[str]:
@@ -72,9 +73,13 @@ def test_summary_of_several_batches(tmp_path: Path) -> None:
         "app-4": "changed",
     }
     # The next batch belongs to a second rollout, which retries the unfinished hosts.
-    retry_batch = summary.Batch(["app-2"], ["app-2", "app-3"], {"app-2": make_success()})
-    summary.add_batch(tmp_path, retry_batch, NOW)
-    assert list(read_json(tmp_path / summary.SUMMARY)["hosts"]) == ["app-2"]
+    retry_batch = summary.Batch(["app-2"], ["app-2", "app-3"], {"app-2": make_success()}, inventory=ALL_HOSTS[1:])
+    retry = summary.add_batch(tmp_path, retry_batch, NOW.replace(hour=11))
+    # app-1 has left the inventory, and app-3 is not tried yet.
+    hosts = read_json(tmp_path / summary.SUMMARY)["hosts"]
+    assert list(hosts) == ["app-2", "app-4"]
+    assert (hosts["app-4"]["counts"]["high"], hosts["app-4"]["updated"]) == (2, "2026-03-01T10:00:00Z")
+    assert any("2 high" in line for line in retry["table"])
     assert read_unfinished_hosts(tmp_path) == ["app-3"]
 
 
@@ -102,16 +107,36 @@ def test_unwritable_directory_does_not_stop_the_rollout(tmp_path: Path) -> None:
 
 
 def test_the_totals_replace_the_table_until_a_host_has_failed(tmp_path: Path) -> None:
-    results = {"a": {}, "b": {"failed": True}, "c": {}, "d": {}}
-    batches = [summary.Batch([host], list(results), results, {"off": "No route"}) for host in "abc"]
-    progress = [summary.add_batch(tmp_path, batch, NOW)["progress"] for batch in batches]
+    results, progress = {"off": {"unreachable": True}}, []
+    for host, result in (("a", {}), ("b", {"failed": True}), ("c", {})):
+        results[host] = result
+        progress.append(summary.add_batch(tmp_path, summary.Batch([host], "abcd", results, ["off"]), NOW)["progress"])
     assert list(map(bool, progress)) == [True, False, False]
 
 
 def test_damaged_file_does_not_stop_the_rollout(tmp_path: Path) -> None:
     (tmp_path / summary.SUMMARY).write_text("{")
-    summary.add_batch(tmp_path, make_batch("app-4"), NOW)
-    assert list(read_json(tmp_path / summary.SUMMARY)["hosts"]) == ["app-4"]
+    summary.add_batch(tmp_path, make_batch("app-1"), NOW)
+    assert list(read_json(tmp_path / summary.SUMMARY)["hosts"]) == ["app-1"]
+
+
+def test_only_a_sound_host_is_first_and_only_its_failure_counts(tmp_path: Path) -> None:
+    checks = {
+        "full": {"failed": True, "msg": "The file system / is full."},
+        "failing": {"needs_change": True, "was_failing": True},
+        "current": make_success(changed=False),
+        "sound": {"needs_change": True, "was_failing": False},
+    }
+    plan = summary.plan(checks)
+    assert (plan.batched, plan.settled, list(plan.broken)) == (
+        ["sound", "failing"],
+        ["full", "current"],
+        ["full", "failing"],
+    )
+    results = {**checks, **dict.fromkeys(plan.batched, RESULTS["app-2"])}
+    batch = summary.Batch(plan.batched, plan.batched, results, plan.broken)
+    assert list(summary.add_batch(tmp_path, batch, NOW)["reasons"]) == ["sound"]
+    assert read_unfinished_hosts(tmp_path) == ["full", "failing", "sound"]
 
 
 def run_task(check: bool = False, **options: Any) -> dict[str, Any]:
@@ -120,6 +145,7 @@ def run_task(check: bool = False, **options: Any) -> dict[str, Any]:
     variables = {
         "ansible_play_batch": ["app-1", "app-2"],
         "ansible_play_hosts_all": ALL_HOSTS,
+        "groups": {"all": ALL_HOSTS},
         "hostvars": {host: {"__host_detection_result": result} for host, result in RESULTS.items()},
     }
     result: dict[str, Any] = plugin.ActionModule(fake, connection, None, None, None, None).run(task_vars=variables)

@@ -6,14 +6,16 @@
 from __future__ import annotations
 
 import json
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import receipts
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, packages
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, job, packages, sweep
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, report, view
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
 from lab.reports import as_text
+from unit.closed_port import CLOSED
 
 pytestmark = pytest.mark.slow
 
@@ -38,7 +40,50 @@ def change_while_packages_install(host):
     host.scan()
 
 
+def fail_and_forget(host):
+    """A run dies before it writes its record, and `systemctl reset-failed` follows."""
+    host.now += 300
+    host.start_unit(health.SERVICE)
+
+
+def reboot(host):
+    host.now += 100
+    host.start_unit(health.TIMER)
+    host.units[health.SERVICE]["InactiveExitTimestamp"] = ""
+
+
+def hang_again(host):
+    fail_and_forget(host)
+    fail_and_forget(host)
+    host.units[health.SERVICE]["ActiveState"] = "activating"
+
+
+def kill_sweep(host):
+    host.monkeypatch.setattr(sweep, "run", Mock(side_effect=KeyboardInterrupt))
+    with pytest.raises(KeyboardInterrupt):
+        job.run_sweep(host.settings, host.now, str(host.root))
+
+
+def hide_tmp(host):
+    host.proc.mounts("90 80 8:1 /tmp/systemd-private-1/tmp /tmp rw - ext4 /dev/sda1 rw")
+    host.directory("/tmp")
+    host.directory("/proc/1/root/tmp")
+    host.scan()
+
+
+def hide_network(host):
+    host.real_path("/proc/50/ns/net").unlink(missing_ok=True)
+    host.link("/proc/50/ns/net", "net:[2]")
+    host.scan()
+
+
 BLINDNESS = [
+    ("scan failing", fail_and_forget),
+    ("scan old", reboot),
+    ("scan old", hang_again),
+    ("sweep failing", kill_sweep),
+    ("scan incomplete", hide_tmp),
+    ("scan incomplete", hide_network),
     ("scan incomplete", change_while_packages_install),
     ("sweep failing", lambda host: host.units[health.SWEEP].update(Result="timeout")),
     ("not installed", lambda host: host.real_path(health.CONFIG).unlink()),
@@ -66,6 +111,56 @@ def test_a_blind_host_comes_first_with_its_reason(host, kind, disturb):
     blind, clean = assess(before=before, after=host.reply())["hosts"]
     assert (clean["name"], clean["verdict"], blind["verdict"]) == ("before", "clean", "blind")
     assert [reason["kind"] for reason in blind["reasons"]] == [kind]
+
+
+@pytest.mark.parametrize("disturb", [fail_and_forget, reboot])
+def test_a_successful_scan_ends_the_blindness(host, disturb):
+    disturb(host)
+    host.scan(1)
+    assert host.answer().problems == []
+
+
+def test_a_running_scan_does_not_make_a_host_blind(host):
+    fail_and_forget(host)
+    host.units[health.SERVICE]["ActiveState"] = "activating"
+    assert host.answer().problems == []
+
+
+def test_a_finding_that_no_webhook_has_accepted_is_named_after_its_end(host):
+    host.config["delivery"] = {"destinations": [{"name": "pager", "url": f"https://{CLOSED}/hook"}]}
+    host.install(health.CONFIG, json.dumps(host.config))
+    file = host.file("/etc/cron.d/gone", "job")
+    host.scan()
+    file.unlink()
+    host.scan()
+    assessment = assess(web=host.reply())
+    assert [(one["verdict"], one["cannot_notify"]) for one in assessment["hosts"]] == [("findings", True)]
+    (row,) = report.build_report(assessment, "deploy").rows
+    assert "pager" in row.evidence.seen
+    assert ["/etc/cron.d/gone" in line for line in row.excerpt] == [True]
+
+
+def test_an_incomplete_view_counts_as_blind(host):
+    assessment = view.assess([("web", host.answer())], 1e9, None, "web,dbb", ["No host matches dbb."])
+    built = report.build_report(assessment, "deploy")
+    assert "dbb" in built.find_failure("blind")
+    assert "clean" not in built.headline.text
+
+
+def test_two_names_of_one_machine_get_a_note(make_host):
+    hosts = {name: make_host(name) for name in ("web", "container")}
+    for number, host in enumerate(hosts.values()):
+        host.file("/proc/sys/kernel/random/boot_id", "the same kernel")
+        host.link("/proc/50/ns/pid", f"pid:[{number}]")
+    assessment = assess(alias=hosts["web"].reply(), **{name: host.reply() for name, host in hosts.items()})
+    assert assessment["same_machine"] == [["alias", "web"]]
+    assert "alias, web" in as_text(report.build_report(assessment, "deploy"))
+
+
+def test_a_clean_row_names_the_skipped_directories(host):
+    host.install(health.CONFIG, json.dumps({**host.config, "persistence": {"skip_directories": ["/home"]}}))
+    (row,) = report.build_report(assess(web=host.reply()), "deploy").rows
+    assert "/home" in row.evidence.covers
 
 
 def test_a_missing_or_invalid_answer_is_blind(host):
@@ -145,7 +240,7 @@ def test_many_findings_of_one_rule_do_not_displace_a_key_from_the_answer(host, m
         host.file(f"/etc/cron.d/{number}", "x")
     host.scan()
     answer = host.answer()
-    assert KEYS in {one.subject for one in answer.findings}
+    assert KEYS in {one.shown.subject for one in answer.findings}
     assert answer.omitted == 6
 
 
@@ -160,7 +255,8 @@ def test_a_period_shows_what_came_and_went_also_in_a_rotated_log(host):
     host.scan()
     assert "within" not in host.real_path("/log/alerts.log").read_text()
     answer = host.answer(700)
-    assert {(one.subject, one.is_open) for one in answer.findings} == {("/etc/cron.d/within", False), (KEYS, True)}
+    found = {(one.shown.subject, one.is_open) for one in answer.findings}
+    assert found == {("/etc/cron.d/within", False), (KEYS, True)}
     assert answer.gaps == []
 
 

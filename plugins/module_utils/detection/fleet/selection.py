@@ -1,0 +1,90 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""On the controller, find out whether a run has all the hosts that the operator meant.
+
+Ansible only warns about a source that it cannot read and about a pattern that matches nothing, and runs on the rest.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
+
+from ...base.files import read_regular
+from ...base.inventory_files import is_encrypted
+from ...base.untrusted import MAX_BYTES
+from ..findings import one_line
+from .rollout import name_hosts
+
+_MAX_SECONDS = 120
+_STRICT = {"ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED": "true", "ANSIBLE_NOCOLOR": "true"}
+
+
+def find_empty_patterns(patterns: Iterable[str], match: Callable[[str], Sequence[str]]) -> Iterator[str]:
+    """Yield a sentence for each part of a host pattern or of --limit that selects no host of the inventory."""
+    for term in dict.fromkeys(term for pattern in patterns for term in _iter_terms(pattern)):
+        # A wrong exclusion only adds hosts, and a wrong intersection leaves none.
+        if not term.startswith(("!", "&")) and term != "localhost" and not match(term):
+            yield f"No host of the inventory matches {one_line(term)}."
+
+
+def _iter_terms(pattern: str) -> Iterator[str]:
+    """Split a pattern as Ansible does: at commas, or else at colons, unless it is one address."""
+    terms = pattern.split(",")
+    if len(terms) == 1 and not _is_address(pattern):
+        terms = re.findall(r"(?:[^\s:\[\]]|\[[^\]]*\])+", pattern)
+    for term in filter(None, map(str.strip, terms)):
+        if term.startswith("@"):
+            with suppress(OSError):
+                yield from os.fsdecode(read_regular(os.path.realpath(term[1:]), MAX_BYTES)).split()
+        else:
+            yield term
+
+
+def _is_address(text: str) -> bool:
+    with suppress(ValueError):
+        return bool(ipaddress.ip_address(text))
+    return False
+
+
+def find_unread_sources(sources: Sequence[str], hosts: Collection[str]) -> Iterator[str]:
+    """Read the inventory again, because a play cannot learn that a source has failed. `hosts` are those of this run."""
+    readable = [source for source in sources if _can_read_again(source)]
+    if not readable:
+        return
+    command = [sys.executable, "-m", "ansible", "inventory", "--graph", *(f"--inventory={one}" for one in readable)]
+    try:
+        # pylint: disable-next=ansible-bad-function
+        result = subprocess.run(
+            command,
+            env={**os.environ, **_STRICT},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=_MAX_SECONDS,
+            start_new_session=True,
+            check=False,
+        )
+    except (OSError, subprocess.TimeoutExpired) as error:
+        yield f"Cannot check the inventory: ansible-inventory has ended with {type(error).__name__}."
+        return
+    if result.returncode:
+        # The other lines quote the source, which may have a password.
+        error_line = re.search(r"(?m)^(?:ERROR!|\[ERROR\]:) (.*)", os.fsdecode(result.stderr))
+        response = error_line[1] if error_line else f"exit status {result.returncode}"
+        yield f"Ansible cannot read the whole inventory: {one_line(response).rstrip('.')}."
+        return
+    listed = re.findall(r"(?m)^[ |]*\|--([^@].*)$", os.fsdecode(result.stdout))
+    if missing := sorted(set(listed).difference(hosts)):
+        yield f"A second reading of the inventory has hosts that this run lacks: {name_hosts(missing)}."
+
+
+def _can_read_again(source: str) -> bool:
+    """A pipe has been used up, and another process lacks the password of an encrypted file."""
+    is_pipe = os.path.exists(source) and not (os.path.isfile(source) or os.path.isdir(source))
+    return not is_pipe and not source.startswith(("/dev/fd/", "/dev/stdin")) and not is_encrypted(source)
