@@ -159,6 +159,23 @@ def test_evidence_hides_a_secret_among_quoted_arguments(arguments: str) -> None:
     assert extract_lines("persistence.unit", f"ExecStart={quoted}") == [f"ExecStart={quoted}".replace("Sesame", "***")]
 
 
+@pytest.mark.parametrize(
+    "command",
+    [
+        "echo Sesame | sudo -S true",
+        "echo Sesame | chpasswd",
+        "lftp -u backup,Sesame host",
+        "zip -P Sesame a.zip a",
+        "snmpwalk -v2c -c Sesame host",
+        "sqlplus -S scott/Sesame",
+    ],
+)
+def test_evidence_hides_the_password_of_a_cron_job(command):
+    assert extract_lines("schedule.cron", f"@daily root {command}") == [
+        f"@daily root {command}".replace("Sesame", "***")
+    ]
+
+
 def test_key_in_place_of_its_path_is_not_repeated() -> None:
     key = f"{BEGIN}\nSesame"
     with pytest.raises(VaultConfigError) as connection_error:

@@ -45,10 +45,10 @@ class Syntax(Enum):
     PAM = auto()
 
     def depends_on_place(self, text: str) -> bool:
-        """Return whether a statement can grant more at another place in the file."""
+        """Return whether a statement can grant more at another place. The first or the last setting often wins."""
         if self is Syntax.CRONTAB:
             return bool(re.match(VARIABLE, text))
-        return self in (*_PROGRAMS, Syntax.PAM)
+        return self not in (Syntax.KEYS, Syntax.SETTINGS)
 
 
 _PROGRAMS = (Syntax.JOB, Syntax.AT_JOB, Syntax.SCRIPT)
@@ -108,6 +108,8 @@ def split(syntax: Syntax, content: bytes) -> Optional[list[Statement]]:
     settings = _iter_settings(syntax, lines)
     if syntax is Syntax.SSHD:
         return list(_add_conditions(settings))
+    if syntax is Syntax.UNIT:
+        return list(_add_sections(settings))
     return sorted(settings) if syntax is Syntax.KEYS else list(settings)
 
 
@@ -172,3 +174,12 @@ def _add_conditions(statements: Iterable[Statement]) -> Iterator[Statement]:
             yield _make_statement(condition.digest + statement.digest, f"{condition.text[:200]}\n{statement.text}")
         else:
             yield statement
+
+
+def _add_sections(statements: Iterable[Statement]) -> Iterator[Statement]:
+    """A setting of a unit has an effect only in its own section."""
+    section = ""
+    for statement in statements:
+        if statement.text.startswith("["):
+            section = statement.digest
+        yield _make_statement(section + statement.digest, statement.text)

@@ -23,7 +23,7 @@ FIXES = {
     "not installed": "If you trust the host, run deploy_host_detection.",
     "scanner unverified": "If the host has an earlier release, run deploy_host_detection. If not, check the host.",
     "scanner changed": "Find out who changed it. deploy_host_detection --check --diff shows changed files.",
-    "timer stopped": "Find out who stopped it, then run deploy_host_detection.",
+    "timer stopped": "Unless the host is a prepared image, find out who stopped it, then run deploy_host_detection.",
     "scan failing": "On the host, run: journalctl -u custodes-detection.service",
     "sweep failing": "On the host, read journalctl -u custodes-sweep.service, and start that service again.",
     "scan old": "On the host, run: systemctl status custodes-detection.timer custodes-detection.service",

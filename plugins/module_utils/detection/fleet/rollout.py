@@ -76,7 +76,8 @@ def plan(results: Mapping[str, Optional[Mapping[str, Any]]]) -> Plan:
         entry = summarize_host(result)
         if entry["state"] in _FAILURE_STATES:
             settled.append(host)
-            broken[host] = f"{host} was not changed: {entry['reason']} Repair the host, and run this playbook again."
+            reason = entry["reason"].rstrip(".")
+            broken[host] = f"{host} was not changed: {reason}. Fix that, and run this playbook again."
         elif not result or not result.get("needs_change"):
             settled.append(host)
         elif result["was_failing"]:

@@ -68,7 +68,7 @@ def test_a_row_says_that_it_cannot_show_everything(host):
             SSHD,
             "Port 22\nPermitRootLogin no\n",
             "Port 22\nPermitRootLogin yes\n",
-            ["+ PermitRootLogin yes", "- PermitRootLogin no"],
+            ["@@ at the end", "+ PermitRootLogin yes", "- PermitRootLogin no"],
         ),
         (
             PAM,
@@ -90,10 +90,23 @@ def test_the_row_has_the_changed_lines(host, path, before, after, lines):
     assert not any(b"Sesame" in file.read_bytes() for file in host.real_path("/state").iterdir())
 
 
+@pytest.mark.parametrize(
+    ("path", "before", "line"),
+    [
+        ("/etc/sudoers.d/ops", "ops ALL=/usr/bin/id\n", "ops ALL=!/usr/bin/id\n"),
+        (SSHD, "PermitRootLogin no\n", "PermitRootLogin yes\n"),
+        ("/etc/systemd/system/app.service", "[Service]\n", "User=nobody\n"),
+    ],
+)
+def test_one_line_at_two_places_has_two_ids(host, path, before, line):
+    rows = [find_row(change(host, path, before, after)) for after in (line + before, before + line)]
+    assert rows[0]["id"] != rows[1]["id"]
+
+
 def test_the_next_change_is_compared_with_the_accepted_one(host):
     host.accept(find_row(change(host, SSHD, "Port 22\n", "Port 22\nAllowUsers ada\n"))["id"])
     host.file(SSHD, "Port 22\nAllowUsers ada\nPermitRootLogin yes\n")
-    assert find_row(host)["excerpt"] == ["+ PermitRootLogin yes"]
+    assert find_row(host)["excerpt"] == ["@@ at the end", "+ PermitRootLogin yes"]
 
 
 @pytest.mark.parametrize("record", ["", "format 1\nnonsense", "format 2\n"])
