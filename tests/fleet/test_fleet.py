@@ -255,7 +255,8 @@ END
     fleet.sh("mined", f"systemctl is-system-running --wait || true; id cloud; {SCAN}; {SCAN}")
     assessment = fleet.assess("--limit=mined")
     assert ([host["verdict"] for host in assessment["hosts"]], assessment["findings"]) == (["clean"], [])
-    # The timer must not start a scan before the assessment.
+    # Neither that unit nor the timer may start a scan before the assessment.
+    fleet.sh("mined", "systemctl disable setup.service")
     drop_ins = "/etc/systemd/system/custodes-detection.timer.d"
     fleet.sh("mined", f"mkdir {drop_ins}; printf '[Timer]\\nOnCalendar=\\nOnBootSec=1000d\\n' > {drop_ins}/late.conf")
     fleet.hosts.reboot()
