@@ -1,5 +1,5 @@
 ---
-# Restore single secrets, policies and roles from a snapshot to the live cluster, and change nothing else.
+# Restore single secrets, policies, roles and keys from a snapshot to the live cluster, and change nothing else.
 #
 #   ansible-playbook custodes.security_dr.recover_vault_secrets -e @secrets.yml --ask-vault-pass -e vault_secrets_paths=secret/payments/db
 #
@@ -165,7 +165,7 @@
         msg: "Cannot restore any of these objects. Nothing was changed. The table above has the reasons."
       when:
         - not ansible_check_mode and __vault_secrets_comparison.restorable == 0
-        - __vault_secrets_comparison.differences | rejectattr('status', 'eq', 'newer') | list | length > 0
+        - __vault_secrets_comparison.unrestorable > 0
 
     - name: Restore the objects
       when: not ansible_check_mode and __vault_secrets_comparison.restorable > 0
@@ -185,11 +185,15 @@
               Without a terminal, add -e 'vault_secrets_confirm="{{ expected }}"' with both quotes.
           vars:
             expected: "{{ __vault_secrets_comparison.restorable }} {{ __vault_secrets_comparison.cluster.name }}"
-          when: __vault_secrets_confirmation | split != expected | split
+          when: __vault_secrets_confirmation | split not in __vault_secrets_comparison.confirmations | map('split')
 
         - name: Ask about each object that may grant access
           custodes.security_dr._prompt:
-            prompt: "{{ item }} may grant access that was withdrawn on purpose. To restore it, type yes"
+            prompt: >-
+              {{ item }} {{ '(' ~ details[item] ~ ') may have been destroyed' if item in details else 'may grant access that was withdrawn' }}
+              on purpose. To restore it, type yes
+          vars:
+            details: "{{ __vault_secrets_comparison.key_details }}"
           loop: "{{ __vault_secrets_comparison.grants }}"
           register: __vault_secrets_answers
           when: vault_secrets_confirm_grants is not defined

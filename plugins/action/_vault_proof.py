@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.redactio
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.controller import check_controller
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import find_failure, prove
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
     Settings,
@@ -99,6 +100,8 @@ class ActionModule(Action):
                 record = self._prove_on(channel, request, loan, programs)
             else:
                 record = prove(request, os.environ, stores_result=not self._task.check_mode)
+            if not args["for_drill"]:
+                record["checks"].append(check_controller(request, record))
             record = mask_values(record, [value for value in list_values(secrets) if len(value) >= 8])
             source = record.pop("source")
             if args["for_drill"]:

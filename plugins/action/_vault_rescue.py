@@ -16,7 +16,11 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.filter.snapshot_source import snapshot_source
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    ConfigError,
+    CustodesError,
+    RestoredNodeError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
@@ -24,8 +28,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers i
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import find_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue import check_destination, rescue
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_node import download_state, start_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_program import provide_program
+from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_state import Opener, download_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import find_obstacle
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import RECORD
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
@@ -75,19 +79,22 @@ class ActionModule(Action):
         node, settings = _read_node(task_vars, variables), _read_settings(variables)
         work = stack.enter_context(workspace(node.directory))
         context, wanted = download_state(settings, work, Terminal(Display().display, Display().warning))
-        if not node.vault_binary:
+        node, login = _ask_access(node, variables)
+        secrets += [node.key_shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(login)]
+
+        def equip(options: NodeOptions) -> NodeOptions:
+            _require_sandbox(options)
+            if options.vault_binary:
+                return replace(options, vault_binary=find_program(options.vault_binary))
             kit = find_kit(task_vars.get("ansible_inventory_sources", ()))
             saved = recall_servers(kit) if kit else SavedServers()
             program = provide_program(saved, wanted.manifest or {}, settings.stores, work, context.warn)
-            node = replace(node, vault_binary=program)
-        node, login = _ask_access(node, variables)
-        secrets += [node.key_shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(login)]
-        context.say(["Restoring the snapshot on an isolated node."])
-        restored = start_node(stack, context, wanted, node, os.environ, restore_input.ask_seal_secret)
-        if not restored.client.token:
-            auth.authenticate(restored.client, login, os.environ)
+            return replace(options, vault_binary=program)
+
+        opener = Opener(stack, context, paths, node, login, os.environ, equip, restore_input.ask_seal_secret)
+        source = opener.open(wanted)
         directory = controller_path(variables.get("vault_secrets_directory") or "~/vault-secrets-recovery")
-        return rescue(restored, paths, dest, Path(directory, RECORD), check_mode=self._task.check_mode)
+        return rescue(source, paths, dest, Path(directory, RECORD), check_mode=self._task.check_mode)
 
 
 def _read_wish(variables: Options) -> tuple[list[str], Path]:
@@ -99,7 +106,7 @@ def _read_wish(variables: Options) -> tuple[list[str], Path]:
         )
     dest = Path(controller_path(str(file)))
     check_destination(dest)
-    return list(map(str, paths if isinstance(paths, list) else [paths])), dest
+    return [str(path).lstrip("/") for path in (paths if isinstance(paths, list) else [paths])], dest
 
 
 def _read_node(task_vars: Options, variables: Options) -> NodeOptions:
@@ -109,13 +116,15 @@ def _read_node(task_vars: Options, variables: Options) -> NodeOptions:
     options["vault_binary"] = variables.get("vault_binary") or options.get("vault_binary")
     options["key_shares"] = parse_key_shares(options.get("key_shares") or variables.get("vault_key_shares"))
     namespace = variables.get("vault_secrets_vault", {}).get("namespace") or read_option(os.environ, "namespace")
-    node = restore_input.read_node({"namespace": namespace, **operator_path(task_vars, options)})
+    return restore_input.read_node({"namespace": namespace, **operator_path(task_vars, options)})
+
+
+def _require_sandbox(node: NodeOptions) -> None:
     if not node.isolation_ensured_by and (obstacle := find_obstacle()):
-        raise ConfigError(
+        raise RestoredNodeError(
             f"This machine cannot isolate a node, because {obstacle}. Nothing was started. Run this as root on any "
             "Linux machine with the package bubblewrap."
         )
-    return replace(node, vault_binary=node.vault_binary and find_program(node.vault_binary))
 
 
 def _read_settings(variables: Options) -> Settings:

@@ -14,6 +14,7 @@ description:
   - Restores a snapshot on an isolated, ephemeral node, and compares it with the live cluster. It changes neither.
   - Compares KV secrets, ACL policies, mounts, PKI roles and issuer names, and the roles of the AppRole, Kubernetes,
     JWT, token and userpass auth methods. It reads no value of KV version 2, and returns no value at all.
+  - With key shares, it also compares transit keys, PKI keys and revocations, and SSH CAs with their roles.
   - Writes the result to C(comparison.json), for M(custodes.security_dr.vault_secrets_restore).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -109,6 +110,22 @@ restorable:
   returned: success
   type: int
   sample: 1
+unrestorable:
+  description: Number of differences that are a loss or an error, and have no action.
+  returned: success
+  type: int
+  sample: 0
+confirmations:
+  description: The confirmation for all objects, and the one that leaves out keys and missing mounts, if it differs.
+  returned: success
+  type: list
+  elements: str
+  sample: [3 prod, 1 prod]
+key_details:
+  description: Description of each of the C(grants) that is a key, by its path.
+  returned: success
+  type: dict
+  sample: {transit/keys/orders: transit key with version 1; deleted}
 grants:
   description: Paths of the restorable objects that may grant access again.
   returned: success

@@ -18,6 +18,7 @@ description:
   - Other objects have no check-and-set, except for the policies of OpenBao.
     The module reads them immediately before it writes, and keeps an encrypted copy
     of the content that it replaces.
+  - Enables missing mounts, and then imports keys and revocations, before all other objects. It never replaces a key.
   - Appends each step to C(record.jsonl). Neither the record nor the result contains a value.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

@@ -152,9 +152,9 @@ def measure_restore(lab: Lab, mib: int) -> Iterator[Row]:
     own = {"store": stores, "paths": origin.seed.canary, "to": "rescued.json", "directory": "records"}
     own["node"] = {**node_options(lab, cluster, directory / "work"), "key_shares": origin.keys}
     variables = {f"vault_secrets_{name}": value for name, value in own.items()}
-    for way, escrows in (("the KMS", []), ("the escrow", [locate_escrow(elsewhere)])):
+    for way, escrows, limit in (("the KMS", [], 1.2), ("the escrow", [locate_escrow(elsewhere)], 0.5)):
         pairs = [(rescue(directory, {**variables, "vault_escrow_stores": escrows}), run(agent)) for _ in range(RUNS)]
-        yield ratio(f"one secret into a file with {way} vs that restore test", pairs, 1.2)
+        yield ratio(f"one secret into a file with {way} vs that restore test", pairs, limit)
     result = run_module(
         directory, "vault_snapshot_diff_info", {"stores": stores, "work_directory": str(directory / "w")}
     )

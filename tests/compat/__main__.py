@@ -27,7 +27,10 @@ SERVERS = {
     "openbao-2.6": OPENBAO,
     "openbao-2.7": OPENBAO_2_7,
 }
-PATTERNS = ("test_recover_*.py", "test_quorum.py", "test_vault_restore.py", "test_snapshot_backup.py", "test_escrow.py")
+PATTERNS = (
+    *("test_recover_*.py", "test_quorum.py", "test_vault_restore.py", "test_snapshot_backup.py", "test_escrow.py"),
+    *("test_snapshot_reader.py", "test_key_recovery.py"),
+)
 SUITES = ("restores", "proofs", "upgrades", "dependencies", "rollout", "kills", "repetitions")
 """Test files in this directory. They choose their own servers."""
 BY_NAME = ("vault-1.21", "openbao-2.6", "repetitions")

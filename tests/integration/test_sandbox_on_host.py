@@ -68,7 +68,7 @@ def test_an_escrow_is_made_and_proven_without_the_kits_access(world):
         vault_proof_directory=str(world.directory),
     )
     record = json.loads((world.directory / "vault-proof.json").read_text())
-    assert [check["result"] for check in record["checks"]] == ["proven"] * 5
+    assert [check["result"] for check in record["checks"]] == ["proven"] * 6
     assert "The kit's own access to the store and to the seal is not proven" in record["notes"][-1]
 
 

@@ -150,6 +150,7 @@ class Playbook:
         variables: extra variables. They are passed in a file with mode 0600, not on the command line.
         directory: directory for the records of the recovery.
         inventory: path of the inventory; None for a run without one.
+        prefix: a command that runs ansible-playbook.
     """
 
     variables: Mapping[str, Any]
@@ -157,6 +158,7 @@ class Playbook:
     inventory: Path | None = None
     name: str = RECOVER_VAULT
     env: Mapping[str, str] = field(default_factory=dict)
+    prefix: Sequence[str] = ()
 
     def run(self, *arguments: str, timeout: float = TIMEOUT, **overrides: Any) -> Finished:
         """Run the playbook to completion, with additional arguments and changed variables."""
@@ -167,7 +169,7 @@ class Playbook:
         directory = Path(tempfile.mkdtemp(prefix="run-", dir=self._home))
         variables_file, log_file = directory / "variables.json", directory / "output"
         write_private(variables_file, json.dumps({**self.variables, **overrides}).encode())
-        command = [*ansible_playbook(), "-e", f"@{variables_file}"]
+        command = [*self.prefix, *ansible_playbook(), "-e", f"@{variables_file}"]
         if self.inventory is not None:
             command += ["-i", str(self.inventory)]
         command += [str(ROOT / word) if word.startswith("playbooks/") else word for word in (*arguments, self.name)]

@@ -159,6 +159,10 @@ class MixedClustersError(SnapshotError):
     """The snapshots to choose from belong to several clusters."""
 
 
+class UnknownFormatError(SnapshotError):
+    """A snapshot has entries that only a server can read."""
+
+
 class SnapshotMismatchError(SnapshotError):
     """The snapshot is valid, but it is not the expected one."""
 

@@ -33,8 +33,8 @@ Cluster ID: {id}. Seal: {seal}. Snapshots: {stores}.
     ansible-playbook recover-vault-secrets.yml -e vault_secrets_paths=secret/app/db -e vault_secrets_to=rescued.json
 
 This writes the value to that new file, and contacts no node. A final slash selects a directory. For several paths,
-use `-e '{{"vault_secrets_paths": ["secret/a", "secret/b"]}}'`. You need the key shares, the Python packages below, and
-Linux with bubblewrap{program}.{escrow}
+use `-e '{{"vault_secrets_paths": ["secret/a", "secret/b"]}}'`. You need the key shares and the Python packages
+below.{escrow}
 
 ## What else you need
 
@@ -71,6 +71,7 @@ the copies must be replaced.
 _HOST_SANDBOX = """\
 The proof and single secrets also need key shares, and a standby node or bubblewrap with `vault` or `bao`.
 If the first node is down, add `-e vault_kit_url=https://NODE:8200` for single secrets and the lost window."""
+_WITHOUT_ESCROW = " Without an escrow snapshot, you also need the seal key, and Linux with bubblewrap."
 _POD_SANDBOX = "The proof and single secrets also need key shares, and Linux with bubblewrap."
 _LOG = """\
 A recovery also replays the archived Raft log, up to its last second. For the state at an earlier second, add
@@ -149,8 +150,7 @@ def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace
         id=request.cluster_id,
         seal=request.seal,
         stores=", ".join(map(_name_store, content.stores)),
-        program="" if saved.stored else " and `vault` or `bao`",
-        escrow="" if request.seal == "shamir" else " With an escrow snapshot, you need no seal key.",
+        escrow="" if request.seal == "shamir" else _WITHOUT_ESCROW,
         log=_LOG if any("log_key" in store for store in content.stores) else "",
         sites=_describe_sites(content),
         login="only reads, and switches the sites" if request.site_b else "only reads",

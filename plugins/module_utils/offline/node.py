@@ -361,6 +361,7 @@ class _RestoredNode(EphemeralNode):
             "max_request_duration": timeout,
         }
         configs = {"node.json": self._build_config("restored", home, listener, seal.stanza)}
+        configs.update({"raw.json": b'{"raw_storage_endpoint": true}'} if options.opens_storage else {})
         configs.update({"extra.hcl": options.extra_config.encode()} if options.extra_config else {})
         command, handles = self._sandbox.build_command(binary, configs)
         inherited = {**seal.node_environment, "PATH": os.environ.get("PATH", os.defpath), "HOME": home, "TMPDIR": home}

@@ -44,6 +44,7 @@ class NodeOptions:
     """The options of NODE_SPEC. `restore_timeout` is the limit for each step in seconds.
 
     `environment` is that of the server whose seal the node uses, or None for the environment of this process.
+    With `opens_storage`, a root token can read the node's decrypted storage.
     """
 
     key_shares: Sequence[str] = field(default=(), repr=False)
@@ -60,6 +61,7 @@ class NodeOptions:
     work_directory: str = ""
     restore_timeout: float = 600.0
     namespace: str = ""
+    opens_storage: bool = False
     environment: Mapping[str, str] | None = field(default=None, repr=False)
 
     @classmethod

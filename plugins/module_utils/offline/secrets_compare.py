@@ -17,7 +17,7 @@ from ..base.errors import SecretsError, VaultApiError, VaultConfigError, VaultPe
 from ..base.text import escape_line
 from ..base.times import format_time, normalize_time, parse_time
 from . import secrets_objects
-from .secrets_objects import ISSUER, KV1, KV2, MOUNT, Collection, State
+from .secrets_objects import ISSUER, KV1, KV2, MOUNT, SSH_ROLE, Collection, State, list_collections
 
 MISSING, CHANGED, OLDER, NEWER, SAME, UNREADABLE = "missing", "changed", "older", "newer", "same", "unreadable"
 STATUSES = (MISSING, CHANGED, OLDER, NEWER, SAME, UNREADABLE)
@@ -53,6 +53,7 @@ class Difference(NamedTuple):
         seen: `objects.fingerprint` of the live object.
         changed: Unix time of the change in the live cluster, or 0 if Vault does not record it.
         source, target: the collection in the snapshot and in the live cluster.
+        is_added: only a comparison with keys and missing mounts has this result. See `run_restore`.
     """
 
     path: str
@@ -67,6 +68,11 @@ class Difference(NamedTuple):
     changed: int = 0
     source: Optional[Collection] = None
     target: Optional[Collection] = None
+    is_added: bool = False
+
+
+Pair = tuple[Optional[Collection], Optional[Collection]]
+"""A collection in the snapshot and in the live cluster."""
 
 
 class Selection:
@@ -112,15 +118,15 @@ class Selection:
         return difference.status == UNREADABLE or not (is_old or (self._only_missing and difference.status != MISSING))
 
 
-def compare(old: Side, new: Side, selection: Selection) -> Iterator[Difference]:
+def compare(old: Side, new: Side, selection: Selection, pairs: Optional[Iterable[Pair]] = None) -> Iterator[Difference]:
     """Yield a result for each selected object that exists on either side. Raises VaultError."""
     old_mounts, new_mounts = old.read_mounts(), new.read_mounts()
     for path in filter(selection.matches, sorted(old_mounts.keys() | new_mounts.keys())):
         yield _compare_plain(path, MOUNT, old_mounts.get(path), new_mounts.get(path))
+    if pairs is None:
+        pairs = pair(list_collections(old_mounts), list_collections(new_mounts), selection)
     with ThreadPoolExecutor(THREADS) as pool:
-        for source, target in _pair(
-            secrets_objects.list_collections(old_mounts), secrets_objects.list_collections(new_mounts), selection
-        ):
+        for source, target in pairs:
             sides = [(side, one) for side, one in ((old, source), (new, target)) if one]
             # A mount that was moved has two paths.
             prefix = next((one.path for _side, one in sides if selection.may_contain(one.path)), "")
@@ -129,9 +135,7 @@ def compare(old: Side, new: Side, selection: Selection) -> Iterator[Difference]:
                 yield from filter(None, pool.map(partial(_compare_object, old, new, source, target), batch))
 
 
-def _pair(
-    old: list[Collection], new: list[Collection], selection: Selection
-) -> Iterator[tuple[Optional[Collection], Optional[Collection]]]:
+def pair(old: list[Collection], new: list[Collection], selection: Selection) -> Iterator[Pair]:
     """Pair by UUID. A mount that was disabled and enabled again has only its path in common with the old one."""
     # If a mount was moved and another one has taken its path, the selection decides which one is meant.
     taken = {one.path for one in new} & {one.path for one in old}
@@ -184,7 +188,7 @@ def _compare_object(
     )
     if result.action and target is None:
         return result._replace(action="", detail="no mount of this type and KV version has its path; enable one")
-    if source and target and source.path != target.path and result.status != SAME:
+    if source and target and source.path != target.path and result.status != SAME and kind != SSH_ROLE:
         result = result._replace(detail=f"{result.detail}; its mount was moved from {source.path}")
     return (
         result._replace(seen=secrets_objects.fingerprint(kind, after), source=source, target=target)

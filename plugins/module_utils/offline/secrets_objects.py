@@ -23,6 +23,7 @@ from ..vault.listing import Entries, list_entries
 from ..vault.responses import invalid_response_error
 
 KV1, KV2, POLICY, ROLE, PKI_ROLE, ISSUER, MOUNT = "kv1", "kv2", "policy", "role", "pki_role", "issuer", "mount"
+SSH_ROLE = "ssh_role"
 ROLE_DIRECTORIES = {
     **dict.fromkeys(("approle", "kubernetes", "jwt", "oidc"), "role/"),
     **dict.fromkeys(("token", "ns_token"), "roles/"),

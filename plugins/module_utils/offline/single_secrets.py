@@ -19,11 +19,11 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
-from ..base.errors import CustodesError, SecretsError
+from ..base.errors import CustodesError, SecretsError, VaultConfigError
 from ..base.files import append_line, new_file, read_own_json, write_json
 from ..base.text import escape_line
 from ..base.times import format_now, parse_time
@@ -38,13 +38,17 @@ from ..stores.base import Store
 from ..stores.options import STORES_SPEC
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
+from ..vault.generate_root import generate_root
 from ..vault.health import read_health
 from . import secrets_compare
+from .engines.plan import KEY_KINDS, Plan
+from .engines.sides import OpenStorage
+from .engines.writer import Writer, sort_for_restore
 from .node import download, restored_node
 from .node_options import NODE_SPEC, NodeOptions
-from .secrets_compare import ITEM_ERRORS, Difference, Selection
+from .secrets_compare import ITEM_ERRORS, NEWER, SAME, UNREADABLE, Difference, Selection
 from .secrets_objects import KV2, Cluster, Collection
-from .secrets_write_back import FAILED, RESTORED, Outcome, write_back
+from .secrets_write_back import FAILED, RESTORED, Outcome
 from .workspace import workspace
 
 COMPARISON, PROGRESS, RECORD = "comparison.json", "progress.txt", "record.jsonl"
@@ -76,6 +80,14 @@ def encrypt(plaintext: bytes, password: str) -> bytes:
     return "".join(f"{line}\n" for line in ("$ANSIBLE_VAULT;1.1;AES256", *lines)).encode()
 
 
+class Sides(NamedTuple):
+    """`no_keys` is the reason why the keys of the engines cannot return, or ""."""
+
+    snapshot: Cluster
+    live: Cluster
+    no_keys: str
+
+
 @dataclass(frozen=True)
 class Job:
     """What both steps need.
@@ -102,16 +114,35 @@ class Job:
     @contextmanager
     def open_sides(
         self, request: Request, check: Callable[[FetchResult], None], repeats: Replay | None = None
-    ) -> Iterator[tuple[Cluster, Cluster]]:
+    ) -> Iterator[Sides]:
         """Yield the restored snapshot and the live cluster. `check` can refuse the snapshot before it is restored."""
+        options = replace(self.node, opens_storage=bool(self.node.key_shares))
         with workspace(self.node.directory) as work:
             self.report(f"Downloading the snapshot {request.text}.")
             snapshot = download(self.stores, request, work, repeats=repeats)
             check(snapshot)
             self.report(f"Restoring {snapshot.title} on an isolated node.")
-            with restored_node(self.node, snapshot, self.environ) as node, self.log_in() as client:
+            with restored_node(options, snapshot, self.environ) as node, self.log_in() as client:
                 taken_at = parse_time(get_moment(snapshot.to_dict()))
-                yield Cluster(node.client, self.rate, taken_at), Cluster(client.for_leader(), self.rate)
+                live = Cluster(client.for_leader(), self.rate)
+                try:
+                    sides = Sides(self._open_storage(node.client, client, taken_at), live, "")
+                except (SecretsError, VaultConfigError) as error:
+                    sides = Sides(Cluster(node.client, self.rate, taken_at), live, str(error))
+                yield sides
+
+    def _open_storage(self, node: VaultClient, live: VaultClient, taken_at: float) -> OpenStorage:
+        """Raise SecretsError or VaultConfigError if keys must not or cannot return."""
+        if not self.node.key_shares:
+            raise SecretsError("They need the key shares, for example in vault_key_shares.")
+        root = VaultClient(replace(node.connection, namespace=None), node.token)
+        # The ID is in the data, so a recovered successor has it too. A manifest could be missing or wrong.
+        cluster_id = read_health(root).cluster_id
+        if not cluster_id or cluster_id != read_health(live).cluster_id:
+            raise SecretsError("They go only to the cluster that the snapshot is from, or to its recovered successor.")
+        if self.node.restored_role_id:
+            root.token = generate_root(VaultClient(root.connection), self.node.key_shares)
+        return OpenStorage(VaultClient(node.connection, root.token), root, taken_at)
 
     def report(self, text: str) -> None:
         """Append a line to the progress file, because a module cannot print while it runs."""
@@ -156,16 +187,16 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
             )
         facts["warnings"] = [*snapshot.list_warnings(), *snapshot.ignored]
 
-    with job.open_sides(request, check) as (old, new):
-        results = secrets_compare.compare(old, new, selection)
+    with job.open_sides(request, check) as sides:
+        plan = Plan(sides.snapshot, sides.live, selection, sides.no_keys)
         counts, differences = secrets_compare.summarize(
-            results, selection, lambda count: job.report(f"Compared {count}.")
+            plan.compare(), selection, lambda count: job.report(f"Compared {count}.")
         )
     if not any(counts.values()):
         raise SecretsError(
             f"No object in {facts['name']} or in the live cluster matches the paths. Nothing was changed. Write a path "
             "as for 'vault kv get', without data/, such as secret/app/db. End a directory with a slash. Give several "
-            "paths as a list."
+            f"paths as a list. {' '.join(plan.notes)}".rstrip()
         )
     header = {
         "comparison_id": os.urandom(8).hex(),
@@ -180,11 +211,26 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
         **header,
         "changed": False,
         "differences": describe_differences(differences),
-        "table": secrets_compare.format_table(differences, counts),
+        "table": [*secrets_compare.format_table(differences, counts), *map(escape_line, plan.notes)],
         "restorable": len(restorable),
+        "unrestorable": sum(_is_unrestorable(one, counts) for one in differences),
+        "confirmations": _list_confirmations(restorable, cluster),
+        "key_details": {one.path: one.detail for one in restorable if one.kind in KEY_KINDS and one.grants_access},
         "grants": [one.path for one in restorable if one.grants_access],
         "replaces": [one.path for one in restorable if _replaces(one)],
     }
+
+
+def _is_unrestorable(difference: Difference, counts: Mapping[str, int]) -> bool:
+    # A token for secrets and roles need not read keys, unless nothing else was selected.
+    is_optional = difference.is_added and difference.status == UNREADABLE and bool(counts[SAME])
+    return not (difference.action or difference.status == NEWER or is_optional)
+
+
+def _list_confirmations(restorable: Sequence[Difference], cluster: Mapping[str, Any]) -> list[str]:
+    """Return the confirmation for all objects. A call that does not know keys and mounts confirms only the others."""
+    others = sum(not one.is_added for one in restorable)
+    return [f"{count} {cluster['name']}" for count in dict.fromkeys([len(restorable), *filter(None, [others])])]
 
 
 def describe_differences(differences: Sequence[Difference]) -> list[dict[str, Any]]:
@@ -215,7 +261,8 @@ def run_restore(
 
     Args:
         comparison_id: the ID of the comparison that the operator has seen.
-        confirm: the number of restorable objects and the name of the cluster, separated by a space.
+        confirm: the number of restorable objects and the name of the cluster, separated by a space. The number
+            without the added results, which are keys and what needs a missing mount, leaves those out.
         grants: the paths that the operator has confirmed although they may grant access. The others are skipped.
         password: the password for the copies of replaced content.
 
@@ -231,15 +278,18 @@ def run_restore(
     identity, cluster = job.identify(), comparison["cluster"]
     if identity["cluster"] != cluster:
         raise SecretsError(f"The comparison is for {cluster}, not for {identity['cluster']}. Nothing was changed.")
-    if " ".join(confirm.split()) != (expected := f"{len(differences)} {cluster['name']}"):
-        raise SecretsError(f"The confirmation is not '{expected}'. Nothing was changed.")
-    chosen = [one for one in differences if not one.grants_access or one.path in grants]
+    answer, accepted = " ".join(confirm.split()), _list_confirmations(differences, cluster)
+    if answer not in accepted:
+        raise SecretsError(f"The confirmation is not '{accepted[0]}'. Nothing was changed.")
+    counted = [one for one in differences if answer == accepted[0] or not one.is_added]
+    chosen = sort_for_restore([one for one in counted if not one.grants_access or one.path in grants])
     if not password and (first := next(filter(_replaces, chosen), None)):
         raise SecretsError(
             f"Cannot replace {first.path} without a password for the encrypted copy of its live content. Nothing was "
             "changed. Enter one, or set vault_secrets_copy_password (module option copy_password)."
         )
-    skipped = [one.path for one in differences if one.grants_access and one.path not in grants]
+    chosen_paths = {one.path for one in chosen}
+    skipped = [one.path for one in differences if one.path not in chosen_paths]
     if skipped and not chosen:
         raise SecretsError(
             f"Nothing was changed. These objects may grant access, and were not confirmed: {', '.join(skipped)}. "
@@ -265,13 +315,14 @@ def run_restore(
 
     rows = []
     compared = Request.named(comparison["snapshot"]["name"])
-    with job.open_sides(compared, check, comparison["snapshot"].get("replay")) as (old, new):
+    with job.open_sides(compared, check, comparison["snapshot"].get("replay")) as sides:
+        writer = Writer(sides.snapshot, sides.live, keep_copy)
         record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), unconfirmed=skipped)
         for number, one in enumerate(chosen, 1):
             facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
             record("writing", **facts, snapshot_version=one.snapshot_version)
             try:
-                outcome, is_fatal = write_back(old, new, one, keep_copy), False
+                outcome, is_fatal = writer.write(one), False
             except CustodesError as error:
                 outcome = Outcome(FAILED, problem=str(error))
                 is_fatal = not isinstance(error, (SecretsError, *ITEM_ERRORS))

@@ -98,7 +98,7 @@ def _prove_recovery(host: SandboxHost, options: Options) -> Options:
         record = prove(request, os.environ, stores_result=options["stores_result"])
     record["notes"].append(
         f"The isolated nodes ran on {host.name}, with that host's program and its access to the store and to the seal. "
-        "The kit's own access to the store and to the seal is not proven."
+        "The kit's own access to the seal is not proven."
     )
     return record
 

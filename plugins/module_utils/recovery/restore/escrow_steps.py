@@ -135,17 +135,22 @@ def is_opened(context: Context, wanted: FetchResult) -> bool:
     return bool(fitting) and not find_obstacle(wanted.manifest or {}, keys.passport, fitting[0])
 
 
-def open_with_escrow(context: Context, wanted: FetchResult) -> FetchResult:
-    """Return the choice of `combine`, for an isolated node. Raises RecoveryError."""
+def choose_opened(context: Context, wanted: FetchResult) -> tuple[FetchResult, Candidate | None]:
+    """Return the choice of `combine`, and its escrow snapshot, or None if it is one itself. Raises RecoveryError."""
     candidates = _list_candidates(context)
     if not candidates:
         raise RecoveryError("The stores have no escrow snapshot of this cluster, so only its seal key opens the data.")
     found, used = _choose_with_log(context, wanted, _unseal(context, candidates, wanted))
     found = _take_place(context, found, wanted)
     if not used:
-        return found
+        return found, None
     _refuse_obstacle(found, used.candidate)
-    path, info = _write_combined(context, found, used.candidate)
+    return found, used.candidate
+
+
+def give_seal(context: Context, found: FetchResult, escrow: Candidate) -> FetchResult:
+    """Return a result of `choose_opened` in a form that an isolated node unseals."""
+    path, info = _write_combined(context, found, escrow)
     return replace(found, path=path, info=info)
 
 
