@@ -22,9 +22,9 @@ def world(lab, tmp_path_factory):
         yield world
 
 
-def run(world, name, **variables):
+def run(world, name, rc=0, **variables):
     finished = play_without_sandbox(world, name, **variables).run("-vvv")
-    assert finished.rc == 0, finished.output[-3000:]
+    assert finished.rc == rc, finished.output[-3000:]
     assert "The key shares go to node" in finished.output
     home = world.directory / "host"
     assert "--property=CPUQuota=100% --property=MemorySwapMax=0" in (home / "commands").read_text()
@@ -56,20 +56,16 @@ def test_a_secret_is_restored_with_the_seal_of_the_node(world):
 
 
 @pytest.mark.extra
-def test_an_escrow_is_made_and_proven_without_the_kits_access(world):
+def test_an_escrow_is_made_without_the_kits_access_but_the_proof_fails(world):
     store = {**world.store, "secret_key": "revoked-key"}
     source = take_snapshot(world.cluster, world.directory / "source")
     run(world, "escrow_vault_snapshot", vault_escrow_snapshot=str(source), vault_escrow_stores=[locate_escrow(store)])
-    run(
-        world,
-        "prove_vault",
-        vault_store=store,
-        vault_recovery_auth=world.login,
-        vault_proof_directory=str(world.directory),
-    )
-    record = json.loads((world.directory / "vault-proof.json").read_text())
-    assert [check["result"] for check in record["checks"]] == ["proven"] * 6
-    assert "The kit's own access to the store and to the seal is not proven" in record["notes"][-1]
+    variables = {"vault_recovery_auth": world.login, "vault_proof_directory": str(world.directory)}
+    for kits_store, rc, of_controller in ((store, 2, "failed"), (world.store, 0, "proven")):
+        run(world, "prove_vault", rc, vault_store=kits_store, **variables)
+        record = json.loads((world.directory / "vault-proof.json").read_text())
+        assert [check["result"] for check in record["checks"]] == [*["proven"] * 5, of_controller]
+    assert "The kit's own access to the seal is not proven" in record["notes"][-1]
 
 
 @pytest.mark.extra
