@@ -44,6 +44,12 @@ until curl -sf "$VAULT_ADDR/v1/sys/health" > /dev/null; do sleep 0.1; done
 until curl -sf -H @token "$VAULT_ADDR/v1/secret/data/dr/canary" > /dev/null; do sleep 0.1; done
 """
 """What an operator would write: fetch, start, restore, unseal, read. It neither verifies nor isolates."""
+PRINT_PEAK = """
+import resource, subprocess, sys
+code = subprocess.call(sys.argv[1:])
+print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)
+sys.exit(code)
+"""
 
 
 def send(cluster: VaultCluster, method: str, paths: list[str], threads: int = THREADS) -> None:
@@ -71,13 +77,14 @@ def run_module(directory: Path, name: str, options: dict[str, Any]) -> Run:
 
 def rescue(directory: Path, variables: dict[str, Any]) -> Run:
     """Run the playbook with vault_secrets_to."""
-    playbook = Playbook(variables, directory / str(time.time_ns()), None, "playbooks/recover_vault_secrets.yml")
+    name, prefix = "playbooks/recover_vault_secrets.yml", [sys.executable, "-c", PRINT_PEAK]
+    playbook = Playbook(variables, directory / str(time.time_ns()), None, name, prefix=prefix)
     before = os.times()
     if (result := playbook.run()).rc:
         raise BenchmarkError(result.output)
     after = os.times()
     cpu = after.children_user + after.children_system - before.children_user - before.children_system
-    return Run(after.elapsed - before.elapsed, cpu, 0, result.output)
+    return Run(after.elapsed - before.elapsed, cpu, int(result.output.split()[-1]) / 1024, result.output)
 
 
 def measure_secrets(lab: Lab, count: int) -> Iterator[Row]:
@@ -155,6 +162,7 @@ def measure_restore(lab: Lab, mib: int) -> Iterator[Row]:
     for way, escrows, limit in (("the KMS", [], 1.2), ("the escrow", [locate_escrow(elsewhere)], 0.5)):
         pairs = [(rescue(directory, {**variables, "vault_escrow_stores": escrows}), run(agent)) for _ in range(RUNS)]
         yield ratio(f"one secret into a file with {way} vs that restore test", pairs, limit)
+    yield Row("the same, peak memory of the largest process", max(ours.peak_mib for ours, _test in pairs), "MiB", 100)
     result = run_module(
         directory, "vault_snapshot_diff_info", {"stores": stores, "work_directory": str(directory / "w")}
     )

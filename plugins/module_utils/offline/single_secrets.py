@@ -142,7 +142,7 @@ class Job:
             raise SecretsError("They go only to the cluster that the snapshot is from, or to its recovered successor.")
         if self.node.restored_role_id:
             root.token = generate_root(VaultClient(root.connection), self.node.key_shares)
-        return OpenStorage(VaultClient(node.connection, root.token), root, taken_at)
+        return OpenStorage(VaultClient(node.connection, root.token), root, self.rate, taken_at)
 
     def report(self, text: str) -> None:
         """Append a line to the progress file, because a module cannot print while it runs."""
@@ -340,7 +340,7 @@ def _summarize(rows: list[dict[str, Any]], skipped: list[str], untried: int, rec
     problems = [f"{row['path']}: {row['problem']}" for row in rows if row["problem"]]
     lines = [
         f"Objects: {', '.join(f'{count} {result}' for result, count in counts.items())}. The record is {record}.",
-        *(f"{path} was not restored, because it may grant access and was not confirmed." for path in skipped),
+        *(f"{path} was not restored, because it was not confirmed." for path in skipped),
         *(f"To do for {row['path']}: {row['todo']}" for row in rows if row["todo"]),
         *(f"{row['path']} was replaced. Its previous content is in {row['copy']}." for row in rows if row["copy"]),
     ]

@@ -199,7 +199,8 @@ def _restore_crl(mounts: Mounts) -> Outcome:
     certificates, imported = issuers.list_certificates(issuers.pairs), issuers.list_imported()
     lacks_revocations = bool(revocations.find_missing(mounts, certificates))
     if not imported and not lacks_revocations:
-        return Outcome(UNCHANGED)
+        is_whole = all(map(issuers.is_complete, issuers.old))
+        return Outcome(UNCHANGED, todo="" if is_whole else "The revocations of an issuer return only with that issuer.")
     revocations.revoke_missing(mounts, certificates)
     lag = revocations.raise_numbers(mounts, imported)
     if lag > 0:

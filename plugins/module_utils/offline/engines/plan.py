@@ -42,20 +42,22 @@ class Plan:
         """Yield a result for each selected object."""
         planned = {target: source for source, target in self._pairs.items() if target.uuid == _PLANNED}
         replaced = set(map(mounts.get_key, planned))
-        used = set()
-        for result in self._compare_objects():
-            if result.kind == MOUNT and result.path in replaced:
-                continue
-            is_in_planned = bool(result.target and result.target.uuid == _PLANNED)
-            if result.action and result.target and is_in_planned:
-                used.add(next(one for one in planned if result.target.path.startswith(one.path)))
-            yield result._replace(is_added=True) if is_in_planned or result.kind == SSH_ROLE else result
         for source, target in self._pairs.items():
             is_whole = self._selection.matches(source.path) or self._selection.matches(mounts.get_key(source))
-            if target in used or (target in planned and is_whole):
-                yield _offer_mount(source, target)
+            if is_whole and target in planned:
+                yield _offer_mount(planned.pop(target), target)
             elif is_whole and target.uuid != source.uuid:
                 yield from self._compare_settings(source, target)
+        for result in self._compare_objects():
+            if result.action and result.target and result.target.uuid == _PLANNED:
+                # The first object that needs a mount brings it into the plan.
+                for target in [one for one in planned if result.target.path.startswith(one.path)]:
+                    yield _offer_mount(planned.pop(target), target)
+                yield result._replace(is_added=True)
+            elif result.kind == SSH_ROLE:
+                yield result._replace(is_added=True)
+            elif result.kind != MOUNT or result.path not in replaced:
+                yield result
 
     def _compare_objects(self) -> Iterator[Difference]:
         for source, target in self._pairs.items():

@@ -23,8 +23,8 @@ class OpenStorage(Cluster):
         issuer_ids: the live ID of each PKI issuer of the snapshot. An imported issuer gets a new one.
     """
 
-    def __init__(self, client: VaultClient, root: VaultClient, taken_at: float) -> None:
-        super().__init__(client, taken_at=taken_at)
+    def __init__(self, client: VaultClient, root: VaultClient, rate: float, taken_at: float) -> None:
+        super().__init__(client, rate, taken_at)
         self.taken_at = taken_at
         self.issuer_ids: dict[str, str] = {}
         self._root = Cluster(root)

@@ -11,7 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ...base.errors import BusyError, CustodesError, RestoredNodeError
+from ...base.errors import CustodesError, RestoredNodeError
+from ...base.paths import make_directory
 from ...catalog.fetch import FetchResult
 from ...catalog.proven import ESCROW, SHARES
 from ...catalog.request import LATEST
@@ -20,7 +21,7 @@ from ...vault.own_objects import CANARY
 from ..node_options import NodeOptions
 from ..rescue_sources import FileSource
 from ..rescue_state import Opener, download_state
-from ..workspace import workspace
+from ..workspace import temporary_directory
 from .bench import Request
 from .checks import FAILED, NOT_TESTED, PROVEN, Check
 
@@ -32,10 +33,9 @@ def check_controller(request: Request, record: Mapping[str, Any]) -> dict[str, s
     results = {check["id"]: check["result"] for check in record["checks"]}
     has_keys = results[SHARES] == results.get(ESCROW, PROVEN) == PROVEN
     try:
-        with workspace(request.node.directory) as work:
+        make_directory(request.node.directory)
+        with temporary_directory(request.node.directory) as work:
             check = _read(request, work, has_keys=has_keys)
-    except BusyError as error:
-        check = Check(NOT_TESTED, str(error))
     except (CustodesError, OSError) as error:
         check = Check(FAILED, f"A recovery from this machine would fail. {error}")
     return {"id": _ID, "title": _TITLE, **check._asdict()}
