@@ -40,10 +40,11 @@ PATHS = [f"{mount}/" for mount in MOUNTS]
 TRANSIT_KEYS = {
     "orders": {},
     "convergent": {"derived": True, "convergent_encryption": True},
-    "signer": {"type": "ed25519"},
+    "orders-restored": {},
+    "signer": {"type": "ecdsa-p256"},
     "mac": {"type": "hmac", "key_size": 32},
 }
-URLS = {"crl_distribution_points": ["http://pki.example.com/crl"]}
+URLS = {"crl_distribution_points": ["http://pki.example.com/{{issuer_id}}/crl"], "enable_templating": True}
 
 
 def enable(live, mount):
@@ -70,17 +71,21 @@ def fill(client):
         live.write(f"transit/keys/{name}", settings)
     ciphertext = live.write("transit/encrypt/orders", {"plaintext": TEXT})["ciphertext"]
     live.write("transit/keys/orders/rotate", {})
+    live.read("transit/wrapping_key")
+    public_key = live.read("transit/keys/signer")["keys"]["1"]["public_key"]
+    live.write("transit/keys/public/import", {"type": "ecdsa-p256", "public_key": public_key})
     live.write("transit/config/keys", {"disable_upsert": True})
     ca = {"key_type": "ec", "ttl": "8760h"}
     live.write("pki/root/generate/internal", {**ca, "common_name": "Spare", "issuer_name": "spare"})
     root = live.write(
         "pki/root/generate/internal", {**ca, "common_name": "Root", "issuer_name": "root", "key_name": "k"}
     )
-    live.write("pki/config/issuers", {"default": "root"})
+    live.write("pki/config/issuers", {"default": "root", "default_follows_latest_issuer": True})
     live.write("pki/keys/generate/internal", {"key_type": "ec", "key_name": "next"})
     csr = live.write("pki_int/intermediate/generate/internal", {"common_name": "Issuing", "key_type": "ec"})["csr"]
     signed = live.write("pki/root/sign-intermediate", {"csr": csr, "format": "pem_bundle", "ttl": "720h"})
     live.write("pki_int/intermediate/set-signed", {"certificate": f"{signed['certificate']}\n{root['certificate']}"})
+    live.write("pki/issuer/root", {"issuer_name": "root", "manual_chain": ["self", "spare"]})
     issuer_id = live.read("pki_int/config/issuers")["default"]
     live.write(f"pki_int/issuer/{issuer_id}", {"issuer_name": "issuing", "leaf_not_after_behavior": "truncate"})
     live.write("pki_int/config/urls", URLS)
@@ -113,7 +118,7 @@ def describe(live):
         "team/data/db",
         "transit/config/keys",
         "ssh/roles/ops",
-        "pki/cert/ca",
+        "pki/cert/ca_chain",
         "pki_int/cert/ca_chain",
     ]
     paths += [f"pki_int/config/{name}" for name in ("urls", "crl", "auto-tidy")]
@@ -231,7 +236,7 @@ def test_the_playbook_brings_back_destroyed_mounts_under_a_writer(world, tmp_pat
     destroy(world)
     cluster = world.origin.cluster
     plan = compare(make_job(world, tmp_path / "plan"))
-    assert len(plan["key_details"]) == len(TRANSIT_KEYS) + 5
+    assert len(plan["key_details"]) == len(TRANSIT_KEYS) + 6
     assert "pki_int/: Issuers and keys get new IDs" in " ".join(plan["table"])
     policies = ["custodes-restored", "custodes-write-back", "custodes-keys"]
     for name in policies:
@@ -246,6 +251,7 @@ def test_the_playbook_brings_back_destroyed_mounts_under_a_writer(world, tmp_pat
     with writing(world.live):
         run = Playbook(variables, tmp_path / "run", None, "playbooks/recover_vault_secrets.yml").run("-vvv")
     assert run.rc == 0, run.output[-5000:]
+    assert "Its certificates have URLs with its old ID" in run.flat_output
     assert_all_is_back(world.live, world.kept[""], tmp_path)
     assert describe(world.live) == world.before
     texts = [run.output, *(file.read_text() for file in (tmp_path / "out").iterdir())]
@@ -287,6 +293,7 @@ def test_a_run_that_dies_after_any_write_can_be_repeated(world, tmp_path):
     assert not left
     assert_all_is_back(live, world.kept[namespace], tmp_path)
     assert live.read("pki/issuer/default")["issuer_name"] == "root"
+    assert live.read("pki/config/issuers")["default_follows_latest_issuer"]
     assert live.read("pki_int/config/urls")["crl_distribution_points"] == URLS["crl_distribution_points"]
 
 
@@ -307,7 +314,7 @@ def test_new_keys_of_the_same_names_stay(world, tmp_path):
     summary = " ".join(restore(job, compare(job, selected))["summary"])
     assert [live.read(path) for path in paths] == before
     assert "the live default was left alone" in summary
-    assert live.write("transit/decrypt/orders-restored", {"ciphertext": kept.ciphertext})["plaintext"] == TEXT
+    assert live.write("transit/decrypt/orders-restored-2", {"ciphertext": kept.ciphertext})["plaintext"] == TEXT
     assert live.read("pki/issuer/root-restored")["certificate"].strip() == kept.root.strip()
     assert live.read("ssh-restored/config/ca")["public_key"].split() == kept.ssh_key.split()
     assert live.read("ssh-restored/roles/ops") == world.before["ssh/roles/ops"]
@@ -320,7 +327,7 @@ def test_a_call_that_names_no_key_restores_none(world, tmp_path):
     connect(world.origin).request("DELETE", "secret/metadata/app/api")
     job = make_job(world, tmp_path)
     comparison = compare(job, ["secret/app/api", "transit/"])
-    assert comparison["confirmations"] == [f"{len(TRANSIT_KEYS) + 2} keys", "1 keys"]
+    assert comparison["confirmations"] == [f"{len(TRANSIT_KEYS) + 3} keys", "1 keys"]
     assert [one["path"] for one in restore(job, comparison, confirm=1, grants=[])["objects"]] == ["secret/app/api"]
     restore(job, comparison, grants=["transit/keys/signer"])
     assert list(world.live.list_keys("transit/keys")) == ["signer"]

@@ -349,6 +349,7 @@ def _summarize(rows: list[dict[str, Any]], skipped: list[str], untried: int, rec
         message = (
             f"Cannot restore every object. {' '.join(problems[:10])} {lines[0]} Fix the cause, and run this again."
         )
+        message = "\n".join([message, *(line for line in lines if line.startswith("To do"))])
         result.update(failed=True, msg=message, error_type=SecretsError.__name__)
     return result
 

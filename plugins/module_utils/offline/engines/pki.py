@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
@@ -17,8 +18,9 @@ from .sides import Mounts, choose_name, describe_name
 
 KEY, CRL = "pki_key", "crl"
 LIMITS = (
-    "Issuers and keys get new IDs. Revocations get today's time, and those after that moment do not return. Nor do "
-    "the stored certificates, leases and ACME accounts: revoke an earlier certificate by its PEM, not by its serial."
+    "Issuers and keys get new IDs, so a URL with an old ID stops working, also in an issued certificate. Revocations "
+    "get today's time. Later ones, and those of an issuer that the snapshot lacks, do not return. Nor do the stored "
+    "certificates, leases and ACME accounts: revoke an earlier certificate by its PEM, not by its serial number."
 )
 _ISSUER_SETTINGS = (
     *("leaf_not_after_behavior", "usage", "revocation_signature_algorithm", "enable_aia_url_templating"),
@@ -143,28 +145,38 @@ def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
     if not (live_id := issuers.pairs.get(old_id)):
         raise SecretsError("The live mount has accepted its certificate, but does not list it.")
     revocations.revoke_missing(mounts, issuers.list_certificates([old_id]))
-    todo = _configure_issuer(mounts, issuers, old_id, name)
+    _configure_issuer(mounts, issuers, old_id, name)
+    _complete_chains(mounts, issuers, old_id)
+    todo = _settle_default(mounts, old_id, live_id, live_default or "")
+    if old.get("revoked"):
+        mounts.write(f"issuer/{live_id}/revoke")
     if old.get("key_id"):
         _import_key(mounts, old["key_id"])
         if not mounts.read_live(f"issuer/{live_id}").get("key_id"):
             raise SecretsError("The live mount has accepted its key, but has not connected it with the certificate.")
-    if old.get("revoked"):
-        mounts.write(f"issuer/{live_id}/revoke")
-    todo += _settle_default(mounts, old_id, live_id, live_default or "")
     if name != (old.get("issuer_name") or ""):
         todo.append(f"Its name is now {name}.")
+    urls = json.dumps([mounts.read_old("config/urls"), [old.get(field) for field in _ISSUER_SETTINGS]])
+    if old.get("key_id") and live_id != old_id and ("issuer_id" in urls or old_id in urls):
+        todo.append(f"Its certificates have URLs with its old ID. Redirect issuer/{old_id} to issuer/{live_id}.")
     return Outcome(RESTORED, todo=" ".join(todo))
 
 
-def _configure_issuer(mounts: Mounts, issuers: Issuers, old_id: str, name: str) -> list[str]:
-    """Return what the operator must still do."""
+def _configure_issuer(mounts: Mounts, issuers: Issuers, old_id: str, name: str) -> None:
     old = issuers.old[old_id]
     settings = {key: old[key] for key in _ISSUER_SETTINGS if old.get(key) is not None}
     chain = [issuers.pairs.get(one) for one in old.get("manual_chain") or ()]
     # The server refuses an empty name.
     settings |= {"issuer_name": name} if name else {}
     mounts.write(f"issuer/{issuers.pairs[old_id]}", **settings, manual_chain=chain if all(chain) else [])
-    return [] if all(chain) else ["Set its manual_chain again, which names an issuer that was not yet back."]
+
+
+def _complete_chains(mounts: Mounts, issuers: Issuers, parent_id: str) -> None:
+    """Give the imported issuers their manual_chain, which has waited for this issuer."""
+    for old_id, live_id in issuers.pairs.items():
+        is_waiting = old_id != live_id and not issuers.live[live_id].get("manual_chain")
+        if is_waiting and old_id != parent_id and parent_id in (issuers.old[old_id].get("manual_chain") or ()):
+            _configure_issuer(mounts, issuers, old_id, issuers.choose_name(old_id))
 
 
 def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str) -> list[str]:
@@ -179,8 +191,12 @@ def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str
     # With default_follows_latest_issuer, an import can move the default.
     if mounts.read_live("config/issuers").get("default") != live_default:
         mounts.write("config/issuers", default=live_default)
-    command = f"vault write {mounts.target.path}config/issuers default={live_id}"
-    return [f"It was the default, but the live default was left alone. To switch: {command}"] * was_default
+    path = mounts.target.path
+    todo = (
+        f"It was the default, but the live default was left alone. So {path}crl DOES NOT LIST ITS REVOCATIONS, only "
+        f"{path}issuer/{live_id}/crl does. To switch: vault write {path}config/issuers default={live_id}"
+    )
+    return [todo] if was_default else []
 
 
 def _import_key(mounts: Mounts, old_id: str) -> bool:

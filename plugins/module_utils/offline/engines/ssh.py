@@ -84,7 +84,7 @@ def restore(mounts: Mounts, path: str) -> Outcome:
         raise SecretsError("The live mount has got another CA since the comparison. Run this again.")
     else:
         private_key = mounts.snapshot.read_entry(mounts.source, "config/ca_private_key")["key"]
-        mounts.write(_ONLY_CA, private_key=private_key, public_key=ca.public_key)
+        mounts.write(_ONLY_CA, private_key=private_key, public_key=mounts.read_old(_ONLY_CA)["public_key"])
     if ca.public_key not in [one.public_key for one in list_cas(mounts.live, mounts.target.path)]:
         raise SecretsError("The live mount has accepted the CA, but does not show its public key.")
     is_elsewhere = mounts.target.path != mounts.source.path

@@ -19,7 +19,7 @@ from .sides import Mounts, iter_names
 
 KEY = "transit_key"
 LIMITS = "Key versions from rotations after that moment do not return, so their ciphertexts stay unreadable."
-_FLAGS = ("type", "exportable", "allow_plaintext_backup", "deletion_allowed", "derived", "min_decryption_version")
+_COMPARED = ("type", "keys", "exportable", "allow_plaintext_backup", "deletion_allowed", "derived")
 
 
 class _Place(NamedTuple):
@@ -33,7 +33,8 @@ def compare(mounts: Mounts, selection: Selection) -> Iterator[Difference]:
     """Yield a result for each selected key of the snapshot. Raises VaultError."""
     for name in mounts.list_old("keys"):
         path = f"keys/{name}"
-        if not selection.matches(mounts.target.path + path):
+        # OpenBao lists the directory of its wrapping key.
+        if name.endswith("/") or not selection.matches(mounts.target.path + path):
             continue
         old = mounts.read_old(path)
         place = _find_place(mounts, name, old)
@@ -45,7 +46,9 @@ def compare(mounts: Mounts, selection: Selection) -> Iterator[Difference]:
         elif place.name == name:
             yield mounts.offer(KEY, path, f"{subject}; deleted", is_key=True, status=MISSING)
         else:
-            detail = f"{subject}; the live key lacks some of them and stays, so this one returns as {place.name}"
+            detail = (
+                f"{subject}; the live key lacks or has disabled some, and stays, so this one returns as {place.name}"
+            )
             yield mounts.offer(KEY, path, detail, is_key=True, status=CHANGED)
 
 
@@ -61,9 +64,10 @@ def restore(mounts: Mounts, path: str) -> Outcome:
         }
         mounts.write(f"restore/{place.name}", backup=_encode(json.dumps(backup).encode()))
         after = mounts.read_live(f"keys/{place.name}")
-        if differing := [flag for flag in _FLAGS if after.get(flag) != old.get(flag)]:
+        if differing := [field for field in _COMPARED if after.get(field) != old.get(field)]:
             raise SecretsError(f"It was written as {place.name}, but differs in {', '.join(differing)}.")
-    _prove(mounts, name, place.name, old)
+    if _has_private_part(mounts, name, old):
+        _prove(mounts, name, place.name, old)
     todo = ""
     if place.name != name:
         todo = (
@@ -77,7 +81,9 @@ def _find_place(mounts: Mounts, name: str, old: Mapping[str, Any]) -> _Place:
     # The restored node may itself have rotated a key with auto_rotate_period.
     limit = mounts.snapshot.taken_at + 1 if mounts.snapshot.taken_at else float("inf")
     wanted = {version for version in _list_versions(old) if version[1] <= limit} or _list_versions(old)
-    places = (_Place(one, mounts.read_live(f"keys/{one}")) for one in iter_names(name))
+    # Another key of the snapshot needs its own name, and may be from the same second.
+    names = (one for one in iter_names(name) if one == name or not mounts.read_old(f"keys/{one}"))
+    places = (_Place(one, mounts.read_live(f"keys/{one}")) for one in names)
     return next(place for place in places if not place.key or wanted <= _list_versions(place.key))
 
 
@@ -94,6 +100,12 @@ def _list_versions(key: Mapping[str, Any]) -> set[tuple[str, float, str]]:
 def _describe_versions(key: Mapping[str, Any]) -> str:
     first, last = key["min_decryption_version"], key["latest_version"]
     return f"version {last}" if first >= last else f"the versions {first} to {last}"
+
+
+def _has_private_part(mounts: Mounts, name: str, old: Mapping[str, Any]) -> bool:
+    """An imported key may be only a public key, which can make nothing."""
+    latest = mounts.snapshot.read_entry(mounts.source, f"policy/{name}")["keys"][str(old["latest_version"])]
+    return any(latest.get(field) for field in ("key", "ec_d", "rsa_key"))
 
 
 def _prove(mounts: Mounts, name: str, live_name: str, old: Mapping[str, Any]) -> None:
