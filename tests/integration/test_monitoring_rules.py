@@ -100,7 +100,7 @@ def test_check_mode_writes_nothing(site: Site) -> None:
     before = site.files()
     result = site.converge("--check", "--diff", monitoring_rules_components=["vault"])
     assert count_changes(result) > 0
-    assert "no metrics of vault" in result.flat_output
+    assert "no metrics of these components: vault" in result.flat_output
     assert site.files() == before
 
 
@@ -132,7 +132,7 @@ def secondary(site: Site) -> Site:
     result = site.converge(monitoring_rules_dashboard_directory=str(site.rules.with_name("grafana")))
     assert result.rc == 0, result.output
     assert result.flat_output.count("HostClockSkew can take 335 s") == 1
-    assert "no metrics of alertmanager, prometheus" in result.flat_output
+    assert "no metrics of these components: alertmanager, prometheus" in result.flat_output
     return site
 
 
