@@ -70,7 +70,7 @@
   gather_facts: false
   vars: *shared
   tasks:
-    - name: Check each host
+    - name: Check each host # noqa: ignore-errors
       ansible.builtin.import_role:
         name: custodes.security_dr.host_detection
         tasks_from: check.yml
