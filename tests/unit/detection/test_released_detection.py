@@ -210,7 +210,9 @@ def test_baseline_and_sweep_open(host, commit, findings):
 
 
 @as_root
-def test_acceptances_and_open_findings_outlast_the_upgrade(tmp_path):
+def test_acceptances_and_open_findings_outlast_the_upgrade(tmp_path, monkeypatch):
+    # Within the boot that wrote the state, the time since then would count as a gap in the scans.
+    monkeypatch.setattr(job, "_read_boot_id", lambda: "a later boot")
     host = Host(tmp_path)
     host.now = NOW
     host.state.mkdir(mode=0o700)
