@@ -109,8 +109,6 @@ PASSWORD_OPTION = (
     rf"|(?:mongo\w*|(?:docker|podman|helm registry|oc|az) login){ARGUMENTS} +-p *"
     rf"|aws{ARGUMENTS} +set +[\w.-]{{0,80}}(?:secret_access_key|session_token) +"
     rf"|(?:redis|valkey)-cli{ARGUMENTS} +-a +|ldap[a-z]+{ARGUMENTS} +-w *|(?:ipmitool|sqlcmd){ARGUMENTS} +-P *"
-    rf"|(?:un)?zip{ARGUMENTS} +-P +|snmp[a-z]+{ARGUMENTS} +-[cAX] *|lftp{ARGUMENTS} +-u +[\w.@-]{{1,80}},"
-    r"|sqlplus(?: +-\w+){0,4} +\w{1,80}/|echo +(?=\S{1,256} *\| *(?:sudo +)?(?:chpasswd|sudo -S|passwd --stdin)\b)"
     rf"""|curl{ARGUMENTS} +-[fiksLSv]*[uU] *(?=\w)[^\s:]+:)(?:'(?:-p)?([^']*)'|"([^"]*)"|([^\s"']+))"""
 )
 ATTACHED_PASSWORD = r"""(?<!\S)-p["']?(?!(?:[a-z-]*|[\d:.]+);?(?!\S)|[$/])([^\s"']+)"""  # noqa: S105 - a pattern

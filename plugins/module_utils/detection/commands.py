@@ -21,6 +21,13 @@ _CONFIDENTIAL = (
     r"(?:pass(?!ive|enger|through|-through)|pwd|secret|token|credential|api[_-]?key|access[_-]?key|"
     r"private[_-]?key|authori[sz]ation)"
 )
+_ARGUMENTS = r"(?: +[^\s;|&]+){0,40}?"
+_JOB_PASSWORD = (
+    rf"(?<![\w.-])((?:un)?zip{_ARGUMENTS} +-P +|snmp[a-z]+{_ARGUMENTS} +-[cAX] *|lftp{_ARGUMENTS} +-u +[\w.@-]{{1,80}},"
+    r"|sqlplus(?: +-\w+){0,4} +\w{1,80}/|echo +(?=\S{1,256} *\| *(?:sudo +)?(?:chpasswd|sudo -S|passwd --stdin)\b))"
+    r"[^\s;|&$`<>]{1,256}"
+)
+"""Programs of cron jobs that take a password. The match ends before anything that a shell would run."""
 _VALUE = r"""["']?(?:(?:bearer|basic|token)\s{1,3})?[^\s&;"']+"""
 # Every repetition has a limit, so that malicious input cannot make the search slow.
 # The patterns are compiled on demand, because most hosts never need them.
@@ -80,7 +87,7 @@ def format_command(command: bytes) -> str:
 
 def mask_command(line: str) -> str:
     """Replace the secrets in a complete command line with ``***``."""
-    line = mask_private_keys(line)
+    line = re.sub(_JOB_PASSWORD, rf"\1{MASK}", mask_private_keys(line))
     # In a transient unit, systemd quotes each argument.
     unquoted = re.sub(r'(?<![^\s=])"([^\s"]+)"(?!\S)', r"\1", line)
     # The known secrets come first, because `mask_secrets` removes the quotes that show where a secret ends.

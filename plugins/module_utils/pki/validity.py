@@ -18,8 +18,6 @@ from typing import NamedTuple
 
 MAX_CHAIN = 64
 _INTEGER, _UTC_TIME, _GENERALIZED_TIME, _SEQUENCE, _VERSION = 0x02, 0x17, 0x18, 0x30, 0xA0
-_CRL_NUMBER = bytes.fromhex("0603551d14")
-"""The object identifier 2.5.29.20."""
 
 
 class _Element(NamedTuple):
@@ -58,16 +56,6 @@ def read_crl_updates(start: bytes) -> tuple[float, float]:
     """Return ``thisUpdate`` and ``nextUpdate`` from the start of a CRL in DER. They precede the revoked serials."""
     _algorithm, _issuer, this_update, next_update = _read_signed_fields(start, _INTEGER, 4)
     return _parse_time(this_update), _parse_time(next_update)
-
-
-def read_crl_number(der: bytes) -> int:
-    """Return the number of a whole CRL. Its own extensions follow those of the revoked certificates."""
-    _before, found, rest = _open_sequence(_open_sequence(der)).rpartition(_CRL_NUMBER)
-    if not found:
-        raise ValueError("the CRL has no number")
-    (extension,) = islice(_iter_elements(rest), 1)
-    (number,) = _iter_elements(extension.content)
-    return int.from_bytes(number.content, "big")
 
 
 def _parse_certificate(pem: str) -> _Certificate:

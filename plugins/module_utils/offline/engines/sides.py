@@ -5,12 +5,12 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from itertools import count
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import SecretsError
+from ...base.untrusted import load_json
 from ...vault.client import VaultClient
 from ..secrets_compare import MISSING, WRITE, Difference
 from ..secrets_objects import Cluster, Collection
@@ -42,7 +42,7 @@ class OpenStorage(Cluster):
         """Return a JSON entry of a mount. It may hold a key, and must stay in memory. Raises CustodesError."""
         data = self._root.read(f"sys/raw/{self._find_prefix(mount)}{name}")
         try:
-            return dict(json.loads((data or {})["value"]))
+            return dict(load_json((data or {})["value"]))
         except (LookupError, TypeError, ValueError):
             raise SecretsError(f"The snapshot has no entry {name} of a known format in {mount.path}.") from None
 

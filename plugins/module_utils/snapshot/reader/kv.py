@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 import hashlib
-import json
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from ...base.errors import UnknownFormatError
+from ...base.untrusted import load_json
 from ...formats.protobuf import Message
 from .mounts import KvMount
 from .storage import Storage, naming_format
@@ -35,7 +35,7 @@ def read_secrets(storage: Storage, mount: KvMount, is_wanted: Callable[[str], bo
         if mount.is_versioned:
             return _read_versioned(storage, mount, is_wanted)
         return {
-            name: json.loads(storage.decrypt(entry, value))
+            name: load_json(storage.decrypt(entry, value))
             for entry, value in storage.iter_below(mount.prefix)
             if is_wanted(name := entry.removeprefix(mount.prefix))
         }
@@ -71,7 +71,7 @@ def _read_versioned(storage: Storage, mount: KvMount, is_wanted: Callable[[str],
         value = storage.read(mount.prefix + entry)
         if value is None:
             raise UnknownFormatError(f"version {versions[name]} of {mount.path}{name} is not at its usual place")
-        secrets[name] = json.loads(Message(value).get_text(_DATA))
+        secrets[name] = load_json(Message(value).get_text(_DATA))
     return secrets
 
 

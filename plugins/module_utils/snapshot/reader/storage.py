@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import base64
 import gzip
-import json
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
 from ...base.errors import UnknownFormatError
+from ...base.untrusted import load_json
 from ..compression import GZIP_ERRORS
 from ..rewrite import open_snapshot
 
@@ -105,7 +105,7 @@ def open_storage(path: Path, root_key: bytes) -> Iterator[Storage]:
 
 def parse_json(value: bytes) -> Any:
     """Return the content of an entry that may be compressed. Use it within `naming_format`."""
-    return json.loads(gzip.decompress(value[1:]) if value.startswith(_GZIP_MARK) else value)
+    return load_json(gzip.decompress(value[1:]) if value.startswith(_GZIP_MARK) else value)
 
 
 @contextmanager
