@@ -50,8 +50,8 @@ def test_the_job_that_has_the_series_is_named(estate):
     ("component", "names", "expected"),
     [
         ("host_detection", {}, []),
-        ("alertmanager", {}, ["no metrics of alertmanager"]),
-        ("alertmanager", {"alertmanager": "broken"}, ["cannot scrape", "no metrics of alertmanager"]),
+        ("alertmanager", {}, ["these components: alertmanager"]),
+        ("alertmanager", {"alertmanager": "broken"}, ["cannot scrape", "these components: alertmanager"]),
         ("host_detection", {"node": ["node_exporter", "second"]}, ["job second"]),
         ("loki", {}, ["loki"]),
         ("vault_canary", {}, ["vault_canary"]),
