@@ -189,11 +189,7 @@
 
         - name: Ask about each object that may grant access
           custodes.security_dr._prompt:
-            prompt: >-
-              {{ item }} {{ '(' ~ details[item] ~ ') may have been destroyed' if item in details else 'may grant access that was withdrawn' }}
-              on purpose. To restore it, type yes
-          vars:
-            details: "{{ __vault_secrets_comparison.key_details }}"
+            prompt: "{{ __vault_secrets_comparison.questions[item] }}"
           loop: "{{ __vault_secrets_comparison.grants }}"
           register: __vault_secrets_answers
           when: vault_secrets_confirm_grants is not defined

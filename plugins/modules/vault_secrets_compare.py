@@ -121,11 +121,11 @@ confirmations:
   type: list
   elements: str
   sample: [3 prod, 1 prod]
-key_details:
-  description: Description of each of the C(grants) that is a key, by its path.
+questions:
+  description: The question to the operator for each of the C(grants), by its path.
   returned: success
   type: dict
-  sample: {transit/keys/orders: transit key with version 1; deleted}
+  sample: {pki/roles/web: "pki/roles/web may grant access that was withdrawn on purpose. To restore it, type yes"}
 grants:
   description: Paths of the restorable objects that may grant access again.
   returned: success

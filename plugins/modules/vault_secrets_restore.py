@@ -88,7 +88,9 @@ EXAMPLES = r"""
 
 RETURN = r"""
 objects:
-  description: Result for each object. C(result) is C(restored), C(already restored) or C(failed).
+  description:
+    - Result for each object. C(result) is C(restored), C(already restored) or C(failed).
+    - A CRL whose issuer has not returned is C(not restored).
   returned: success, and if single objects failed
   type: list
   elements: dict

@@ -4,6 +4,7 @@
 """Deleted mounts and keys come back to a live cluster that is in use."""
 
 import base64
+import json
 import socket
 import ssl
 import threading
@@ -30,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secre
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from cryptography import x509
 from integration.test_snapshot_reader import connect, wait_until_served
+from lab.operator_shell import create_home, type_command
 from lab.playbook import Playbook, make_origin, take_snapshot
 from lab.restored import create_login, node_options, read_policy
 
@@ -236,7 +238,7 @@ def test_the_playbook_brings_back_destroyed_mounts_under_a_writer(world, tmp_pat
     destroy(world)
     cluster = world.origin.cluster
     plan = compare(make_job(world, tmp_path / "plan"))
-    assert len(plan["key_details"]) == len(TRANSIT_KEYS) + 6
+    assert sum("destroyed on purpose" in one for one in plan["questions"].values()) == len(TRANSIT_KEYS) + 6
     assert "pki_int/: Issuers and keys get new IDs" in " ".join(plan["table"])
     policies = ["custodes-restored", "custodes-write-back", "custodes-keys"]
     for name in policies:
@@ -333,6 +335,41 @@ def test_a_call_that_names_no_key_restores_none(world, tmp_path):
     assert list(world.live.list_keys("transit/keys")) == ["signer"]
     with pytest.raises(VaultApiError, match="not exportable"):
         world.live.read("transit/export/signing-key/signer")
+
+
+@pytest.mark.extra
+def test_a_crl_is_not_restored_without_its_issuer(world, tmp_path):
+    destroy(world)
+    job = make_job(world, tmp_path)
+    result = restore(job, compare(job, ["pki_int/"]), grants=[])
+    assert {one["path"]: one["result"] for one in result["objects"]}["pki_int/crl"] == "not restored"
+
+
+@pytest.mark.extra
+def test_unreadable_keys_are_an_error_if_their_mount_was_named(world, tmp_path):
+    destroy(world)
+    enable(world.live, "transit")
+    root = world.origin.cluster.client()
+    root.sys.create_or_update_policy("without-keys", read_policy("custodes-restored"))
+    client = connect(world.origin)
+    client.token = root.auth.token.create(policies=["without-keys"])["auth"]["client_token"]
+    job = make_job(world, tmp_path, client=client)
+    assert compare(job, ["secret/app/db", "transit/"])["unrestorable"] == 1
+    assert compare(job, ["secret/app/db", "trans*"])["unrestorable"] == 0
+
+
+@pytest.mark.extra
+def test_the_operator_answers_for_each_key_on_a_terminal(world, tmp_path):
+    destroy(world)
+    cluster, paths = world.origin.cluster, ["transit/keys/orders", "transit/keys/mac"]
+    own = {"store": world.store, "node": world.node, "paths": paths, "directory": str(tmp_path / "out")}
+    own |= {"vault": {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file), "token": cluster.root_token}}
+    (tmp_path / "own.json").write_text(json.dumps({f"vault_secrets_{name}": value for name, value in own.items()}))
+    answers = {"type the number": "3 keys", r"orders \(transit key": "yes", r"mac \(transit key": "no"}
+    command = "ansible-playbook custodes.security_dr.recover_vault_secrets -e @own.json"
+    run = type_command(command, tmp_path, create_home(tmp_path, has_collection=True), answers)
+    assert run.rc == 0, run.output
+    assert list(world.live.list_keys("transit/keys")) == ["orders"]
 
 
 @pytest.mark.extra

@@ -102,9 +102,13 @@ class Selection:
         prefixes = (one.partition("*")[0] for one in self._patterns if "*" in one)
         return any(directory.startswith(text[: text.rfind("/") + 1]) for text in prefixes)
 
+    def list_below(self, directory: str) -> list[str]:
+        """Return the rest of each pattern that begins with the directory."""
+        return [one.removeprefix(directory) for one in self._patterns if one.startswith(directory)]
+
     def list_named(self, directory: str) -> set[str]:
         """Return the entries of the directory that the patterns name. They need no permission to list."""
-        rests = (one[len(directory) :] for one in self._patterns if one.startswith(directory))
+        rests = self.list_below(directory)
         return {name for rest in rests if "*" not in (name := "".join(rest.partition("/")[:2])) and name}
 
     def may_contain(self, directory: str) -> bool:

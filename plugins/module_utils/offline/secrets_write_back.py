@@ -21,6 +21,7 @@ from .secrets_compare import UNDELETE, Difference
 from .secrets_objects import KV1, KV2, PKI_ROLE, POLICY, Cluster, Collection
 
 RESTORED, UNCHANGED, FAILED = "restored", "already restored", "failed"
+NOT_RESTORED = "not restored"
 DEFAULT_MAX_VERSIONS = 10
 _SETTINGS = ("max_versions", "cas_required", "delete_version_after", "custom_metadata", "metadata_cas_required")
 _CHANGED = "It has changed since the comparison, so it was not written. Run this again to compare it again."

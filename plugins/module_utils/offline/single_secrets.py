@@ -215,14 +215,22 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
         "restorable": len(restorable),
         "unrestorable": sum(_is_unrestorable(one, counts) for one in differences),
         "confirmations": _list_confirmations(restorable, cluster),
-        "key_details": {one.path: one.detail for one in restorable if one.kind in KEY_KINDS and one.grants_access},
+        "questions": {one.path: _format_question(one) for one in restorable if one.grants_access},
         "grants": [one.path for one in restorable if one.grants_access],
         "replaces": [one.path for one in restorable if _replaces(one)],
     }
 
 
+def _format_question(difference: Difference) -> str:
+    if difference.kind in KEY_KINDS:
+        doubt = f"({difference.detail}) may have been destroyed"
+    else:
+        doubt = "may grant access that was withdrawn"
+    return f"{difference.path} {doubt} on purpose. To restore it, type yes"
+
+
 def _is_unrestorable(difference: Difference, counts: Mapping[str, int]) -> bool:
-    # A token for secrets and roles need not read keys, unless nothing else was selected.
+    # A token for secrets and roles need not read the keys that only a wildcard has selected beside them.
     is_optional = difference.is_added and difference.status == UNREADABLE and bool(counts[SAME])
     return not (difference.action or difference.status == NEWER or is_optional)
 

@@ -18,6 +18,9 @@ from typing import NamedTuple
 
 MAX_CHAIN = 64
 _INTEGER, _UTC_TIME, _GENERALIZED_TIME, _SEQUENCE, _VERSION = 0x02, 0x17, 0x18, 0x30, 0xA0
+_CRL_EXTENSIONS = 0xA0
+_CRL_NUMBER = bytes.fromhex("551d14")
+"""The object identifier 2.5.29.20."""
 
 
 class _Element(NamedTuple):
@@ -58,9 +61,23 @@ def read_crl_updates(start: bytes) -> tuple[float, float]:
     return _parse_time(this_update), _parse_time(next_update)
 
 
+def read_crl_number(pem: str) -> int:
+    """Return the number that the issuer raises with each new CRL."""
+    fields = dict(_iter_elements(_open_sequence(_open_sequence(_decode(pem)))))
+    for extension in _iter_elements(_open_sequence(fields.get(_CRL_EXTENSIONS, b""))):
+        identifier, *_critical, value = _iter_elements(extension.content)
+        if identifier.content == _CRL_NUMBER:
+            (number,) = _iter_elements(value.content)
+            return int.from_bytes(number.content, "big")
+    raise ValueError("the CRL has no number")
+
+
+def _decode(pem: str) -> bytes:
+    return base64.b64decode(re.sub(r"-----[A-Z0-9 ]+-----", "", pem))
+
+
 def _parse_certificate(pem: str) -> _Certificate:
-    der = base64.b64decode(re.sub(r"-----[A-Z ]+-----", "", pem))
-    _serial, _algorithm, issuer, validity, subject = _read_signed_fields(der, _VERSION, 5)
+    _serial, _algorithm, issuer, validity, subject = _read_signed_fields(_decode(pem), _VERSION, 5)
     _not_before, not_after = islice(_iter_elements(validity.content), 2)
     return _Certificate(subject.content, issuer.content, _parse_time(not_after))
 

@@ -12,7 +12,7 @@ from typing import Any
 from ...base.errors import SecretsError
 from ..secrets_compare import CHANGED, MISSING, NEWER, OLDER, SAME, Difference, Selection
 from ..secrets_objects import ISSUER
-from ..secrets_write_back import RESTORED, UNCHANGED, Outcome
+from ..secrets_write_back import NOT_RESTORED, RESTORED, UNCHANGED, Outcome
 from . import revocations
 from .sides import Mounts, choose_name, describe_name
 
@@ -215,8 +215,9 @@ def _restore_crl(mounts: Mounts) -> Outcome:
     certificates, imported = issuers.list_certificates(issuers.pairs), issuers.list_imported()
     lacks_revocations = bool(revocations.find_missing(mounts, certificates))
     if not imported and not lacks_revocations:
-        is_whole = all(map(issuers.is_complete, issuers.old))
-        return Outcome(UNCHANGED, todo="" if is_whole else "The revocations of an issuer return only with that issuer.")
+        if all(map(issuers.is_complete, issuers.old)):
+            return Outcome(UNCHANGED)
+        return Outcome(NOT_RESTORED, todo="The revocations of an issuer return only with that issuer.")
     revocations.revoke_missing(mounts, certificates)
     lag = revocations.raise_numbers(mounts, imported)
     if lag > 0:

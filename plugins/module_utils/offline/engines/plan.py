@@ -75,12 +75,18 @@ class Plan:
             results = list(engine.compare(pair, self._selection))
             pair_issuers(pair)
         except (SecretsError, *ITEM_ERRORS) as error:
-            results = [Difference(pair.target.path, pair.source.kind, UNREADABLE, f"its keys: {error}")]
+            failure = Difference(pair.target.path, pair.source.kind, UNREADABLE, f"its keys: {error}")
+            yield failure._replace(is_added=not self._names_keys(pair.target))
+            return
         if any(result.action for result in results):
             self.notes.append(f"{pair.target.path}: {engine.LIMITS}")
         for result in results:
             # Without keys, an issuer is compared too.
             yield result._replace(is_added=bool(result.action) or result.kind != ISSUER)
+
+    def _names_keys(self, mount: Collection) -> bool:
+        """Return whether the operator has asked for this mount's keys, and not only for its roles or for all mounts."""
+        return any(not rest.startswith("roles/") for rest in self._selection.list_below(mount.path))
 
     def _pair_collections(self) -> Iterator[secrets_compare.Pair]:
         """Pair as for two snapshots, but with the mounts of this plan, and without the issuers that have keys."""

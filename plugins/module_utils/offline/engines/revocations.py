@@ -6,17 +6,14 @@
 from __future__ import annotations
 
 import base64
-import re
 import ssl
 import time
 from collections.abc import Callable, Mapping
 
 from ...base.errors import SecretsError, VaultApiError
-from ...pki.validity import read_expiry
+from ...pki.validity import read_crl_number, read_expiry
 from .sides import Mounts
 
-_CRL_NUMBER = re.compile(rb"\x06\x03\x55\x1d\x14\x04.\x02(.)", re.DOTALL)
-"""In DER, the extension 2.5.29.20 up to the length of its integer. Source: RFC 5280."""
 _MAX_ROTATIONS = 2000
 _MAX_SECONDS = 60.0
 """The API cannot set the number. Each new CRL raises it by one or two."""
@@ -76,16 +73,12 @@ def _read_number(read: Callable[[str], Mapping[str, str]], issuer_id: str) -> in
         if error.status != 500:
             raise
         return 0
-    body = "".join(line for line in pem.splitlines() if not line.startswith("-----"))
-    if not body:
+    if not any(line for line in pem.splitlines() if not line.startswith("-----")):
         return 0
-    der = base64.b64decode(body)
-    # The CRL's own extensions follow those of the revoked certificates.
-    extensions = list(_CRL_NUMBER.finditer(der))
-    if not extensions:
-        raise SecretsError(f"The CRL of the issuer {issuer_id} has no number.")
-    start, length = extensions[-1].end(), extensions[-1][1][0]
-    return int.from_bytes(der[start : start + length], "big")
+    try:
+        return read_crl_number(pem)
+    except ValueError as error:
+        raise SecretsError(f"Cannot read the number of the CRL of the issuer {issuer_id}: {error}.") from error
 
 
 def _to_entry_name(serial: str) -> str:
