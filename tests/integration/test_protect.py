@@ -8,9 +8,11 @@ from __future__ import annotations
 import json
 import os
 import re
+import signal
 import subprocess
 import time
 import uuid
+from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
@@ -72,9 +74,13 @@ from lab.restored import node_options
 from unit.protection.estate import carry, install
 
 
+def find_pid(node):
+    return subprocess.check_output(["pgrep", "-f", f"server -config.{node.config_file}"], text=True).split()[-1]
+
+
 def inspect(node, name=None, **variables):
     """Return the host of a node, whose process is the main process of a simulated unit."""
-    pid = subprocess.check_output(["pgrep", "-f", f"server -config.{node.config_file}"], text=True).split()[-1]
+    pid = find_pid(node)
     options = {"python": "python3", "service": None, "port": node.port, "name": "none", "directories": []}
     facts = inspect_host(options, lambda command: (0, pid) if command[-1] == "vault" else (1, ""))
     return Host(name or node.name, variables, {**facts, "problems": []})
@@ -765,19 +771,43 @@ def test_a_missing_sandbox_leaves_the_snapshot_unproven_without_asking_for_share
 
 
 @pytest.mark.extra
+def test_a_shared_certificate_is_verified_by_the_name_in_retry_join(lab):
+    cluster = lab.cluster("shared", nodes=1, awskms=False)
+    cluster.initialize()
+    (node,) = cluster.nodes
+    host = inspect(node, vault_api_addr=node.address)
+    balancer = Connection(node.address.replace("127.0.0.1", "localhost"), str(cluster.ca_file), proxies={})
+
+    def find(join_name):
+        host.facts["server"]["join_name"] = join_name
+        with suppress(ProtectionError):
+            return find_nodes(VaultClient(balancer), [host], [], [], [])
+        return None
+
+    assert find("shared.test").tls_server_name is None
+    lab.authority.issue(node.name, ["localhost", "shared.test"])
+    os.kill(int(find_pid(node)), signal.SIGHUP)
+    wait_for("the node has the shared certificate", lambda: find("") is None)
+    assert find("other.test") is None
+    nodes = find("shared.test")
+    assert (nodes.health[host.name].url, nodes.tls_server_name) == (node.address, "shared.test")
+    cluster.stop()
+
+
+@pytest.mark.extra
 def test_each_host_gets_the_address_of_its_own_node(cluster):
     client, expected = connect(cluster, cluster.root_token), [node.address for node in cluster.nodes]
     hosts = [inspect(node, "127.0.0.1" if number else "localhost") for number, node in enumerate(cluster.nodes[:2])]
     hosts.append(inspect(cluster.nodes[2], ansible_host="127.0.0.1"))
     known = read_peers(client), read_members(client)
-    assert [node.url for node in find_nodes(client, hosts, [], *known).values()] == expected
+    assert [node.url for node in find_nodes(client, hosts, [], *known).health.values()] == expected
     # The nodes advertise a load balancer, so only the Raft peers tell them apart.
     for host in hosts:
         host.facts["server"]["api_addr"] = expected[0].replace("127.0.0.1", "localhost")
-    assert [node.url for node in find_nodes(client, hosts, [], *known).values()] == expected
+    assert [node.url for node in find_nodes(client, hosts, [], *known).health.values()] == expected
     explicit = expected[2].replace("127.0.0.1", "localhost")
     hosts[2] = inspect(cluster.nodes[2], vault_api_addr=explicit)
-    assert find_nodes(client, hosts, [], *known)[hosts[2].name].url == explicit
+    assert find_nodes(client, hosts, [], *known).health[hosts[2].name].url == explicit
     seal = hosts[0].facts["server"]["seals"][cluster.seal_type]
     assert seal == {name: value for name, value in cluster.seal[cluster.seal_type].items() if name != "current_key"}
 

@@ -31,6 +31,7 @@ from ..node.server_config import read_configuration
 from ..node.server_identity import read_identity
 from ..node.server_process import find_server_unit
 from ..node.server_seal import get_program, read_audit_config, read_plugin_config, read_seals
+from ..node.tls_files import find_join_name
 from ..offline.sandbox import find_obstacle
 from ..snapshot.manifest import Manifest
 from ..stores import open_store
@@ -61,6 +62,7 @@ class Server(TypedDict, total=False):
         plugin_config, audit_config: parts of the server's configuration, as HCL.
         config_problem: why the configuration cannot be read, or "". The values from it are then unknown.
         is_in_container: whether the paths of the server mean other files on this host.
+        join_name: the name that retry_join expects in the certificates of the other nodes, or "".
         has_wal: whether the log is in the format of raft_wal.
         private_paths: the files and directories with its configuration and its keys.
         pod_machine: the operating system and the architecture of a server in a pod.
@@ -79,6 +81,7 @@ class Server(TypedDict, total=False):
     config_problem: str
     is_in_container: bool
     has_auto_join: bool
+    join_name: str
     has_wal: bool
     private_paths: list[str]
     pod_machine: str
@@ -296,6 +299,7 @@ def _inspect_server(run: RunProgram, service: str | None, port: int) -> Server:
         "config_problem": config_problem,
         "is_in_container": not is_same_program,
         "has_auto_join": config.has_auto_join,
+        "join_name": find_join_name(config),
         "has_wal": wants_wal or has_wal_files,
         "private_paths": _list_private_paths(process.arguments, config),
     }

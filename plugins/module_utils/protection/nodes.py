@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ..base.errors import ProtectionError, VaultConfigError
@@ -63,6 +63,17 @@ class Host:
         return [storage.for_controller(StoreSpec(storage.resolve(store, credentials))) for store in destinations]
 
 
+class _UnverifiedError(ProtectionError):
+    """No address of a host has answered, and TLS has failed at one of them."""
+
+
+class Nodes(NamedTuple):
+    """The state of each host's node by the name of the host, and the name that their certificates were verified for."""
+
+    health: dict[str, NodeHealth]
+    tls_server_name: str | None
+
+
 def read_members(client: VaultClient) -> list[dict[str, Any]]:
     """Return the nodes that the leader has recently heard from. Raises VaultError."""
     status = client.request("GET", "sys/ha-status")
@@ -77,8 +88,8 @@ def find_nodes(
     members: Sequence[Mapping[str, Any]],
     *,
     may_be_outdated: bool = False,
-) -> dict[str, NodeHealth]:
-    """Return the state of each host's node at an address that works, by the name of the host.
+) -> Nodes:
+    """Return the state of each host's node at an address that works.
 
     Args:
         peers, members: the results of `read_peers` and `read_members`. Each is empty if no login may read it.
@@ -92,14 +103,15 @@ def find_nodes(
     advertised = [host.configured_address for host in hosts], [str(one.get("api_address")) for one in members]
     # Several nodes advertise the same address if it is that of a load balancer.
     shared = {url for urls in advertised for url in urls if urls.count(url) > 1}
-    nodes: dict[str, NodeHealth] = {}
+    urls: dict[str, list[str]] = {}
     for host in hosts:
         candidates = [url for url in _guess(host, client.connection.url, peers, members) if url and url not in shared]
         if not peers and len(hosts) == 1:
             candidates.append(client.connection.url)
         explicit = [host.configured_address] if host.variables.get("vault_api_addr") else []
-        urls = [*explicit, *candidates] if may_be_outdated else explicit or candidates
-        nodes[host.name] = _choose(client, host, list(dict.fromkeys(urls)), cluster_id)
+        tried = [*explicit, *candidates] if may_be_outdated else explicit or candidates
+        urls[host.name] = list(dict.fromkeys(tried))
+    nodes, tls_server_name = _choose_all(client, urls, _find_join_name(hosts), cluster_id)
     if len({node.url for node in nodes.values()}) < len(nodes):
         listed = ", ".join(f"{name} has {node.url}" for name, node in nodes.items())
         raise ProtectionError(f"Several hosts have the same address: {listed}. Set vault_api_addr for each host.")
@@ -108,7 +120,30 @@ def find_nodes(
         if not any(node.http_status == 200 for node in nodes.values()):
             raise ProtectionError(f"{problem} None of them is the leader, which takes the snapshots. Add the others.")
         notes.append(f"{problem} While another node is the leader, no snapshot is taken. Add the other nodes.")
-    return nodes
+    return Nodes(nodes, tls_server_name)
+
+
+def _find_join_name(hosts: Sequence[Host]) -> str:
+    """Return the one leader_tls_servername of these hosts, or "". The first node often has no retry_join."""
+    names = {host.facts["server"].get("join_name", "") for host in hosts} - {""}
+    return names.pop() if len(names) == 1 else ""
+
+
+def _choose_all(client: VaultClient, urls: Mapping[str, list[str]], join_name: str, cluster_id: str | None) -> Nodes:
+    """Nodes that share a certificate verify each other by one name, and the controller and the agents can do so too."""
+    own_name = client.connection.tls_server_name
+    try:
+        return Nodes({host: _choose(client, host, urls[host], cluster_id) for host in urls}, own_name)
+    except _UnverifiedError as error:
+        if own_name or not join_name:
+            raise ProtectionError(str(error)) from error
+    try:
+        return _choose_all(VaultClient(replace(client.connection, tls_server_name=join_name)), urls, "", cluster_id)
+    except ProtectionError as error:
+        raise ProtectionError(
+            f"{error} This attempt has expected {join_name} from leader_tls_servername in the certificate, because TLS "
+            "had failed with the nodes' own addresses."
+        ) from error
 
 
 def _guess(
@@ -131,8 +166,8 @@ def _guess(
         yield from (f"{cluster.scheme}://{f'[{name}]' if ':' in name else name}:{port}" for name in names)
 
 
-def _choose(client: VaultClient, host: Host, urls: Sequence[str], cluster_id: str | None) -> NodeHealth:
-    problems = []
+def _choose(client: VaultClient, host: str, urls: Sequence[str], cluster_id: str | None) -> NodeHealth:
+    problems, has_answered, has_tls_failed = [], False, False
     if not client.connection.resolve and not client.uses_proxy:
         urls = Route.detour.prefer_direct(urls)
     for url in urls:
@@ -140,12 +175,15 @@ def _choose(client: VaultClient, host: Host, urls: Sequence[str], cluster_id: st
             node = read_health(VaultClient(replace(client.connection, url=url).for_polling()))
         except VaultConfigError as error:
             node = NodeHealth(url, reachable=False, problem=str(error))
+            has_tls_failed = True
+        has_answered = has_answered or node.reachable
         if node.serving and node.cluster_id == cluster_id:
             return node
         state = "belongs to another cluster" if node.serving else f"is {node.state}"
         problems.append(f"{url} {state}." if node.reachable else str(node.problem))
-    raise ProtectionError(
-        f"Cannot find a working node of this cluster on {host.name}. {' '.join(problems[:3])} Start and unseal "
+    kind = _UnverifiedError if has_tls_failed and not has_answered else ProtectionError
+    raise kind(
+        f"Cannot find a working node of this cluster on {host}. {' '.join(problems[:3])} Start and unseal "
         "the node, or set vault_api_addr for that host to an address at which the host reaches its own node. For a "
         "tunnel of your own, set vault_recovery_resolve."
     )

@@ -192,9 +192,14 @@ def observe_cluster(run: Run, reader: Reader) -> Cluster:
     client, notes = reader.admin, list[str]()
     health = read_health(client, use_token=False)
     peers = reader.read(read_peers) or []
-    nodes = {}
+    nodes: dict[str, NodeHealth] = {}
     if run.nodes:
-        nodes = find_nodes(client, run.nodes, notes, peers, _read_members(reader), may_be_outdated=run.is_in_kit)
+        members = _read_members(reader)
+        nodes, name = find_nodes(client, run.nodes, notes, peers, members, may_be_outdated=run.is_in_kit)
+        if name != client.connection.tls_server_name:
+            # The operator's own address may be a load balancer with another certificate.
+            connection = replace(client.connection, url=nodes[run.nodes[0].name].url, tls_server_name=name)
+            reader.admin = client = VaultClient(connection, client.token)
     # A standby of OpenBao may answer a read with data from before the last write.
     active = [node.url for node in nodes.values() if node.http_status == 200]
     if active:
