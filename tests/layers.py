@@ -145,7 +145,9 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "rebuild": lambda: [
         [*PYTEST, "--verbose", *(f"tests/rebuild/test_{name}.py" for name in ("openbao", "old_kit", "left_behind"))]
     ],
-    "rebuild-vault": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_vault.py", "tests/rebuild/test_packaged.py"]],
+    "rebuild-vault": lambda: [
+        [*PYTEST, "--verbose", *(f"tests/rebuild/test_{name}.py" for name in ("vault", "packaged", "quick_start"))]
+    ],
     "upgrade": lambda: [[*PYTEST, "--verbose", "tests/rebuild/test_upgrade.py"]],
     "controllers": lambda: [[*PYTEST, "--verbose", "tests/controllers"]],
     "regressions": lambda: [[PYTHON, "-m", "histories", "--regressions", "--shrink=0", "--jobs=3"]],

@@ -130,7 +130,8 @@ def main() -> None:
             raise
 
     def build() -> Result:
-        blank_host.install(installer, job, job["holder"]["id"], job["uploads"])
+        blank_host.claim(run, job, job["server"], job["holder"]["id"])
+        blank_host.install(installer, job, job["uploads"])
         blank_host.keep_checksums(job)
         requests = []
         if key := job["key"]:

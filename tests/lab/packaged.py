@@ -34,7 +34,7 @@ systemd-tmpfiles --create vault.conf
 systemctl enable --quiet vault
 """,
 )
-_UNIT = """\
+UNIT = """\
 [Unit]
 Requires=network-online.target
 After=network-online.target
@@ -120,7 +120,7 @@ class PackagedWorld(World):
             balancer=self.balancer, host=host, first=self.hosts[0], layout=LAYOUT, pid_file=PID_FILE
         )
         return {
-            "/usr/lib/systemd/system/vault.service": _UNIT,
+            "/usr/lib/systemd/system/vault.service": UNIT,
             "/etc/systemd/system/vault.service.d/seal.conf": f"[Service]\nEnvironmentFile={TOKEN_FILE}\n",
             "/etc/systemd/system/vault.service.d/strict.conf": _STRICT,
             "/etc/tmpfiles.d/vault.conf": "d /run/vault 0750 vault vault\n",

@@ -11,6 +11,7 @@ import http.client
 import json
 import secrets
 import shutil
+import socket
 import ssl
 import tempfile
 from contextlib import closing, contextmanager, suppress
@@ -63,11 +64,13 @@ class World:
 
     Attributes:
         withheld: the values in the server's environment file that must not leave a node.
+        server_name: the name in a certificate that all nodes share.
         ca_file: the CA that the clients have always trusted.
         environment: that of the operator's shell. After a loss, it has nothing about Vault or the store.
     """
 
     layout = handmade
+    server_name = None
     _strip = f"{NO_MIRROR} /usr/bin/openssl"
 
     def __init__(self, lab, network, *, quick):
@@ -253,7 +256,9 @@ class World:
         method = method or ("PUT" if body else "GET")
         headers = {"X-Vault-Token": self.token}
         try:
-            with closing(http.client.HTTPSConnection(host.address, 8200, timeout=120, context=context)) as connection:
+            with closing(http.client.HTTPSConnection(host.address, 8200)) as connection:
+                plain = socket.create_connection((host.address, 8200), 120)
+                connection.sock = context.wrap_socket(plain, server_hostname=self.server_name or host.address)
                 connection.request(method, f"/v1/{path}", body and json.dumps(body), headers)
                 response = connection.getresponse()
                 answer = json.loads(response.read() or "{}")

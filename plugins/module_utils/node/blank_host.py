@@ -17,14 +17,14 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from enum import Enum
 from pathlib import Path
-from typing import TypedDict
+from typing import Any, TypedDict
 
 from ..base.errors import FileError, RecoveryError, ServiceError
 from ..base.files import read_own_json, write_json
 from ..base.journal import JOURNAL_LINES
 from ..base.service_paths import Permissions, ensure_directory
 from ..net.addresses import resolve_name
-from . import fapolicyd
+from . import fapolicyd, unused_server
 from .large_files import CHECKSUMS, name_version
 from .listeners import is_loopback
 from .own_addresses import list_own_addresses
@@ -32,27 +32,38 @@ from .saved_server import Footprint, Installation, SavedServer, select
 from .server_install import Installer, Run, has_checksum, require
 from .server_process import list_listeners
 from .tls_files import Pair, TlsFiles
+from .unused_server import COPY_SUFFIX, USUAL_DATA_PATHS, has_data
 
 MARKER = "/var/lib/custodes/rebuild.json"
 """Names the recovery that builds this host. It is written before any other change."""
 UPLOAD_DIRECTORY = "/var/tmp"  # noqa: S108 - each upload has a private directory in it
 START_SECONDS = 120
 
-_USUAL_SERVICES = ("vault", "openbao", "bao")
-_USUAL_DATA_PATHS = ("/opt/vault/data", "/opt/openbao/data")
-_UNIT_DIRECTORIES = ("/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system")
 _FAPOLICYD_NOTE = f"Let fapolicyd trust the program and the plugins, by their SHA-256 in {fapolicyd.TRUST_FILE}."
+_UNUSED_NOTE = (
+    f"Replace the installed server, which has no data, and its certificate. Keep each old file as FILE{COPY_SUFFIX}."
+)
 _COMMAND_LINES = "/proc/[0-9]*/cmdline"
 
 
 class HostState(Enum):
-    """The server of a host. STOPPED is a unit or a configuration without data. BUILDING is this recovery's server."""
+    """The server of a host.
+
+    UNUSED is a unit or a configuration without data, as a package installs them. STOPPED is such a server that must
+    stay. BUILDING is this recovery's server.
+    """
 
     BLANK = "blank"
+    UNUSED = "unused"
     BUILDING = "building"
     RUNNING = "running"
     HAS_DATA = "has_data"
     STOPPED = "stopped"
+
+
+NEW_STATES = (HostState.BLANK.value, HostState.UNUSED.value)
+"""The states of a host on which a recovery can begin to build a server."""
+BUILDABLE_STATES = (*NEW_STATES, HostState.BUILDING.value)
 
 
 class Survey(TypedDict):
@@ -88,14 +99,16 @@ def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence
     """Return the facts, and change nothing. Raises FileError."""
     state, evidence = _find_state(footprint, recovery_id)
     addresses = [one for one in list_own_addresses() if not is_loopback(one)]
-    large_files = footprint["large_files"] if state in (HostState.BLANK, HostState.BUILDING) else {}
+    large_files = footprint["large_files"] if state.value in BUILDABLE_STATES else {}
     paths = [UPLOAD_DIRECTORY, *footprint["data_paths"], *(path for paths in large_files.values() for path in paths)]
+    notes = [_UNUSED_NOTE] if state is HostState.UNUSED else []
+    notes += [_FAPOLICYD_NOTE] if fapolicyd.is_running() else []
     return {
         "state": state.value,
         "evidence": evidence,
-        "has_data": any(map(_has_data, footprint["data_paths"])),
-        "problems": list(_iter_problems(footprint["ports"] if state is HostState.BLANK else [])),
-        "notes": [_FAPOLICYD_NOTE] if fapolicyd.is_running() else [],
+        "has_data": any(map(has_data, footprint["data_paths"])),
+        "problems": list(_iter_problems(footprint["ports"] if state.value in NEW_STATES else [])),
+        "notes": notes,
         "machine": platform.machine(),
         "hostname": socket.gethostname(),
         "addresses": addresses,
@@ -107,15 +120,26 @@ def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence
     }
 
 
-def install(installer: Installer, job: Installation, recovery_id: str, uploads: Mapping[str, str]) -> None:
-    """Install a server, or complete the one that this recovery has begun. Raises CustodesError."""
+def claim(run: Run, job: Installation, server: SavedServer, recovery_id: str) -> None:
+    """Mark the host as this recovery's, and move the files in its way aside. Raises CustodesError."""
     state, evidence = _find_state(job["footprint"], recovery_id)
-    if state is HostState.BLANK:
-        if not os.path.isdir(os.path.dirname(MARKER)):
-            ensure_directory(os.path.dirname(MARKER), Permissions(0o755))
-        write_json(MARKER, {"recovery_id": recovery_id})
-    elif state is not HostState.BUILDING:
+    if state.value not in BUILDABLE_STATES:
         raise RecoveryError(f"Cannot install a server: {evidence}. This host was not changed. Use a blank host.")
+    marker = _read_marker()
+    # The files of a server that a recovery has begun, but never started, need no copy.
+    is_cleared = state is not HostState.UNUSED and bool(marker) and not marker.get("is_clearing")
+    if state is HostState.BUILDING and is_cleared:
+        return
+    if not os.path.isdir(os.path.dirname(MARKER)):
+        ensure_directory(os.path.dirname(MARKER), Permissions(0o755))
+    if not is_cleared:
+        write_json(MARKER, {"recovery_id": recovery_id, "is_clearing": True})
+        unused_server.set_aside(server, job["entries"], run)
+    write_json(MARKER, {"recovery_id": recovery_id})
+
+
+def install(installer: Installer, job: Installation, uploads: Mapping[str, str]) -> None:
+    """Install a server on a claimed host, or complete the one that this recovery has begun. Raises CustodesError."""
     installer.add_account(job["account"])
     installer.add_entries(job["entries"], uploads)
     installer.allow_programs(job["entries"])
@@ -161,29 +185,28 @@ def _is_active(run: Run, unit: str) -> bool:
     return run(["systemctl", "is-active", "--quiet", "--", unit])[0] == 0
 
 
+def _read_marker() -> dict[str, Any]:
+    return read_own_json(MARKER) if os.access(MARKER, os.R_OK) else {}
+
+
 def _find_state(footprint: Footprint, recovery_id: str) -> tuple[HostState, str]:
-    marker = read_own_json(MARKER) if os.access(MARKER, os.R_OK) else {}
+    marker = _read_marker()
     if marker.get("recovery_id") == recovery_id:
         return HostState.BUILDING, ""
     if found := _search(_COMMAND_LINES, rb"\A[^\0]*(?:vault|bao)[^\0/]*\0server\0"):
         return HostState.RUNNING, f"a server runs as process {Path(found[0]).parent.name}"
-    for path in (*footprint["data_paths"], *_USUAL_DATA_PATHS):
-        if _has_data(path):
-            return HostState.HAS_DATA, f"{path} has Raft data"
+    for path in (*footprint["data_paths"], *USUAL_DATA_PATHS):
+        if has_data(path):
+            return HostState.HAS_DATA, f"{path} has the data of a server"
     if marker and not marker.get("has_started"):
         # The files are those of an abandoned recovery.
         return HostState.BLANK, ""
-    files = list(footprint["config_files"])
-    for directory in _UNIT_DIRECTORIES:
-        files += [f"{directory}/{service}.service" for service in (*footprint["services"], *_USUAL_SERVICES)]
-        files += _search(f"{directory}/*.service", rb"(?m)^ExecStart=.*(?:vault|bao) +server\b")
-    if existing := list(filter(os.path.lexists, files)):
-        return HostState.STOPPED, f"{existing[0]} belongs to a stopped server"
-    return HostState.BLANK, ""
-
-
-def _has_data(path: str) -> bool:
-    return any(os.path.exists(f"{path}/{name}") for name in ("vault.db", "raft/raft.db"))
+    files = unused_server.list_files(footprint)
+    if not files:
+        return HostState.BLANK, ""
+    if use := unused_server.find_use(files):
+        return HostState.STOPPED, use
+    return HostState.UNUSED, f"{files[0]} belongs to a server without data"
 
 
 def _search(files: str, pattern: bytes) -> list[str]:

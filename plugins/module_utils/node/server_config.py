@@ -101,7 +101,7 @@ def _read_files(server: ServerProcess) -> list[tuple[str, str]]:
 
 def _list_files(server: ServerProcess) -> Iterator[str]:
     paths = [os.path.join(server.directory, path) for path in list_config_paths(server.arguments)]
-    listings = {path: _list_directory(path) for path in paths if os.path.isdir(path)}
+    listings = {path: list_directory(path) for path in paths if os.path.isdir(path)}
     listed = {os.path.abspath(file) for files in listings.values() for file in files}
     for path in paths:
         if path in listings:
@@ -110,7 +110,8 @@ def _list_files(server: ServerProcess) -> Iterator[str]:
             yield path
 
 
-def _list_directory(path: str) -> list[str]:
+def list_directory(path: str) -> list[str]:
+    """Return the files that the server loads from a directory."""
     # The server takes the order of the file system, although its manual promises the alphabetical order.
     names = [name for name in os.listdir(path) if name.endswith((".hcl", ".json")) and not name.startswith(".#")]
     files = [os.path.join(path, name) for name in names]

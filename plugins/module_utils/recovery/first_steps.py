@@ -73,10 +73,12 @@ def _request_survey(context: Context) -> list[Operation]:
 
 
 def _note_survey(context: Context) -> None:
-    if survey.finds_blank_host(context.answers):
+    if survey.finds_blank_host(context.settings, context.answers):
         rebuild = _read_servers(context)
         context.settings = survey.accept_hosts(context.settings, rebuild, context.answers, context.inventory.hostvars)
         context.journal.put(rebuild)
+    elif stopped := survey.list_stopped(context.settings, context.answers):
+        context.warn(f"{' '.join(stopped)} A recovery needs blank hosts, or hosts with a running server.")
 
 
 def _request_addresses(context: Context) -> list[Operation]:

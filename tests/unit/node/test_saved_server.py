@@ -28,6 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
     public_config,
     server_surroundings,
     system_cas,
+    unused_server,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.saved_server import (
     describe_footprint,
@@ -223,23 +224,81 @@ def test_the_kit_reads_only_valid_servers(saved, root):
             read_servers(root)
 
 
-def test_installation_needs_a_blank_host_and_resumes(saved, root, tmp_path, monkeypatch):
-    isolated = {"MARKER": f"{tmp_path}/marker", "_COMMAND_LINES": "", "_UNIT_DIRECTORIES": (), "_USUAL_DATA_PATHS": ()}
-    for name, value in isolated.items():
-        monkeypatch.setattr(blank_host, name, value)
-    job = fill_secrets(make_plan(saved), {f"{root}/license": "base64:/wA="})
-    job["entries"] = [entry for entry in job["entries"] if entry["path"].startswith(str(root))]
+@pytest.fixture
+def units(tmp_path, monkeypatch):
+    """Hide this machine's own servers. Return the directory of the units."""
+    monkeypatch.setattr(blank_host, "MARKER", f"{tmp_path}/marker")
+    monkeypatch.setattr(blank_host, "_COMMAND_LINES", "")
+    monkeypatch.setattr(blank_host, "USUAL_DATA_PATHS", ())
+    monkeypatch.setattr(unused_server, "_UNIT_DIRECTORIES", (f"{tmp_path}/units",))
+    monkeypatch.setattr(unused_server, "_AGENT_CONFIGS", (f"{tmp_path}/snapshot.json",))
+    (tmp_path / "units").mkdir()
+    return tmp_path / "units"
+
+
+def make_job(saved, root):
+    plan = make_plan(saved)
+    job = {**plan, **fill_secrets(plan, {f"{root}/license": "base64:/wA="})}
+    return {**job, "entries": [entry for entry in job["entries"] if entry["path"].startswith(str(root))]}
+
+
+@pytest.mark.parametrize(
+    ("files", "state"),
+    [
+        ({}, "unused"),
+        ({"other/core/_keyring": ""}, "stopped"),
+        ({"other/raft/raft.db": ""}, "stopped"),
+        ({"conf.d/own.hcl": 'storage "consul" {}'}, "stopped"),
+        ({"conf.d/own.hcl": "storage {{"}, "stopped"),
+        ({"snapshot.json": "{}"}, "stopped"),
+    ],
+)
+def test_an_installed_server_is_unused_only_if_it_has_no_data(saved, root, units, tmp_path, files, state):
+    shutil.rmtree(root)
+    installed = {
+        "units/any.service": f'[Service]\nExecStart=/bin/vault server \\\n  "-config={tmp_path}/conf.d"\n',
+        "conf.d/own.hcl": f'storage "file" {{ path = "{tmp_path}/other" }}',
+    }
+    for name, text in (installed | files).items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    assert blank_host.survey(describe_footprint([saved]), "id", "127.0.0.1")["state"] == state
+
+
+def test_an_unused_server_keeps_a_copy_of_each_file_in_the_way(saved, root, units):
+    shutil.rmtree(root / "data")
+    (units / "unit.service.d").mkdir()
+    others = [root / "conf/package.hcl", units / "unit.service.d/old.conf", units / "vault.service"]
+    for path in others:
+        path.write_text("# package")
+    (root / "env.before-recovery").write_text("earlier")
+    before = {path: path.read_text() for path in (*others[:2], root / "conf/main.hcl", root / "tls/pem")}
+    job, commands = make_job(saved, root), []
+
+    for _run in range(2):
+        blank_host.claim(lambda command: commands.append(command[-1]) or (0, ""), job, job["server"], "id")
+        blank_host.install(Installer(pytest.fail), job, {})
+
+    copies = {str(path) for path in root.parent.rglob("*.before-recovery*")}
+    assert {path: Path(f"{path}.before-recovery").read_text() for path in before} == before
+    assert [path for path in before if path.exists()] == [root / "conf/main.hcl"]
+    assert (root / "env.before-recovery").read_text() == "earlier"
+    assert [name for name in copies if name.endswith("-2")] == [f"{root}/env.before-recovery-2"]
+    assert not [name for name in copies if "plugins" in name or "release" in name]
+    assert commands == ["vault.service"]
+
+
+def test_installation_needs_a_blank_host_and_resumes(saved, root, tmp_path, units):
+    job = make_job(saved, root)
     uploads = {one["sha256"]: shutil.copy(one["path"], tmp_path) for one in select(job["entries"], "large")}
 
     def install(files):
         installer = Installer(pytest.fail)
-        blank_host.install(installer, job, "id", files)
+        blank_host.claim(pytest.fail, job, job["server"], "id")
+        blank_host.install(installer, job, files)
         return installer.changes
 
-    with pytest.raises(RecoveryError, match="Raft data"):
-        install(uploads)
-    shutil.rmtree(root / "data")
-    with pytest.raises(RecoveryError, match="stopped"):
+    with pytest.raises(RecoveryError, match="has the data"):
         install(uploads)
     shutil.rmtree(root)
     with pytest.raises(FileError, match="SHA-256"):

@@ -131,11 +131,21 @@ def test_the_operators_certificate_chooses_the_address(start, network, tmp_path)
 
 
 @pytest.mark.parametrize("state", ["running", "has_data", "stopped"])
-def test_a_host_with_a_server_is_never_built(start, state):
+def test_a_host_with_a_server_is_never_built(start, state, tmp_path):
     occupied = answer("b", state=state, evidence="EVIDENCE", ip="198.51.100.2")
-    assert not survey.finds_blank_host([occupied])
+    settings = Settings(str(tmp_path / "recovery"), "latest")
+    assert not survey.finds_blank_host(settings, [occupied])
+    assert ("EVIDENCE" in "".join(survey.list_stopped(settings, [occupied]))) == (state != "running")
     with pytest.raises(RecoveryError, match="on b, EVIDENCE"):
-        start(answer(), occupied)
+        start(answer(state="unused"), occupied)
+
+
+def test_a_server_that_an_unfinished_recovery_has_emptied_is_not_replaced(start):
+    unused = answer(state="unused")
+    context = start(unused)
+    assert survey.finds_blank_host(context.settings, [unused])
+    context.journal.record_facts(stopped=["a"])
+    assert not survey.finds_blank_host(context.settings, [unused])
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from ...backup.server_files import download
 from ...base.errors import RecoveryError, StoreError
-from ...node.blank_host import HostState
+from ...node.blank_host import NEW_STATES
 from ...node.check_results import FAILED
 from ...node.origin_query import query_nodes
 from ...node.saved_server import Entry, select
@@ -57,7 +57,7 @@ def prepare(context: Context) -> None:
 def _needs_installation(context: Context) -> bool:
     if any(context.journal.data.get(fact) for fact in ("temporary_cluster_id", "restore")):
         reports = context.journal.get(RebuildRun).reports.values()
-        return any(report["survey"]["state"] == HostState.BLANK.value for report in reports)
+        return any(report["survey"]["state"] in NEW_STATES for report in reports)
     # An operator may have finished a failed run by hand. The restore judges such a cluster.
     responses = query_nodes(context.nodes, None, PROBE_SECONDS, open_socket)
     return not any(response["cluster_id"] for response in responses)

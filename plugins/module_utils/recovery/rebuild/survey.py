@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 
 from ...base.errors import RecoveryError
 from ...net.addresses import resolve_name
-from ...node.blank_host import HostState
+from ...node.blank_host import BUILDABLE_STATES, HostState
 from ...node.listeners import is_loopback
 from ...node.origin_query import query_nodes
 from ...node.saved_server import SavedServer, describe_footprint
@@ -30,7 +30,6 @@ from .rewrite import HostPlan, NewHost, find_shared_name, list_old_urls, listens
 
 Answers = Sequence[Mapping[str, Any]]
 
-_BUILDABLE = (HostState.BLANK.value, HostState.BUILDING.value)
 PROBE_SECONDS = 2.0
 
 
@@ -68,9 +67,26 @@ def request_survey(
     return operations
 
 
-def finds_blank_host(answers: Answers) -> bool:
-    """Return whether the recovery must build a server."""
-    return any(_get_state(answer) in _BUILDABLE for answer in answers)
+def finds_blank_host(settings: Settings, answers: Answers) -> bool:
+    """Return whether the recovery must build a server. Raises FileError."""
+    states = set(map(_get_state, answers))
+    if _has_changed_own_servers(settings):
+        # The unfinished recovery may itself have stopped a server, and moved its data.
+        states.discard(HostState.UNUSED.value)
+    return not states.isdisjoint(BUILDABLE_STATES)
+
+
+def list_stopped(settings: Settings, answers: Answers) -> list[str]:
+    """Return a sentence for each stopped server that the recovery neither replaces nor starts. Raises FileError."""
+    if _has_changed_own_servers(settings):
+        return []
+    stopped = [one for one in answers if _get_state(one) in (HostState.STOPPED.value, HostState.HAS_DATA.value)]
+    return [f"{get_host(one)} is not blank: {one['report']['survey']['evidence']}." for one in stopped]
+
+
+def _has_changed_own_servers(settings: Settings) -> bool:
+    previous = Journal.load(Path(settings.directory))
+    return bool(previous and previous.may_have_changed_nodes() and "rebuild" not in previous.state)
 
 
 def accept_hosts(settings: Settings, progress: RebuildRun, answers: Answers, hostvars: Mapping[str, Any]) -> Settings:
@@ -119,7 +135,9 @@ def _iter_problems(answers: Answers) -> Iterator[str]:
     surveys = {get_host(answer): answer["report"]["survey"] for answer in answers if "report" in answer}
     for host, survey in surveys.items():
         yield from (f"{host}: {problem}." for problem in survey["problems"])
-    occupied = [f"on {host}, {one['evidence']}" for host, one in surveys.items() if one["state"] not in _BUILDABLE]
+    occupied = [
+        f"on {host}, {one['evidence']}" for host, one in surveys.items() if one["state"] not in BUILDABLE_STATES
+    ]
     if occupied:
         yield (
             f"Only some hosts are blank: {'; '.join(occupied)}. If the other nodes have a leader, use "

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ...base.errors import RecoveryError
-from ...node.blank_host import HostState, Survey
+from ...node.blank_host import NEW_STATES, HostState, Survey
 from ..engine import discovery
 from ..engine.loop import Answers
 from ..engine.operations import get_host, list_problems
@@ -76,7 +76,7 @@ def accept_hosts(
 
 
 def _choose_new_host(surveys: Mapping[str, Survey]) -> str:
-    blank = [host for host, found in surveys.items() if found["state"] == HostState.BLANK.value]
+    blank = [host for host, found in surveys.items() if found["state"] in NEW_STATES]
     begun = [host for host, found in surveys.items() if found["state"] == HostState.BUILDING.value]
     # The host of an unfinished run can be a living node by now.
     candidates = blank or begun
