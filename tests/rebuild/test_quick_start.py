@@ -45,7 +45,7 @@ def type_from_readme(world, playbook, directory):
 
 def assert_backups_are_scraped(world):
     checks.back_up(world)
-    assert all("custodes_snapshot_" in world.scrape(host) for host in world.hosts)
+    assert all("vault_snapshot_last_run_timestamp_seconds" in world.scrape(host) for host in world.hosts)
 
 
 def test_the_assessment_finds_that_two_nodes_are_too_few(world):
