@@ -376,9 +376,7 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     host_agent = base64.b64decode(site.run("base64", "/usr/local/bin/custodes"))
     # The agent on the host also has bytecode and the other commands.
     sources = members(members(agent)["custodes.zip"])
-    on_host = {
-        name: zipapp._shorten_docstrings(code) for name, code in members(host_agent).items() if name.endswith(".py")
-    }
+    on_host = {name: zipapp._minify(code) for name, code in members(host_agent).items() if name.endswith(".py")}
     assert {name for name, _code in sources.items() - on_host.items()} == {"custodes/agent/pod.py"}
     pod = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]

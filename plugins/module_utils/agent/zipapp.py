@@ -114,9 +114,7 @@ def build_for_pod(interpreter: str, read: FileReader = read_package_file) -> byt
     `kubectl apply` copies a ConfigMap into an annotation, which is limited to 256 KiB. Compressing the sources as one
     nested archive saves a quarter of the size, compared to compressing each file.
     """
-    sources = {
-        path: _shorten_docstrings(code) for path, code in _package_sources(partial(_read_for_pod, read), pod).items()
-    }
+    sources = {path: _minify(code) for path, code in _package_sources(partial(_read_for_pod, read), pod).items()}
     # zipimport cannot read LZMA, so the launcher stays uncompressed.
     launcher = _pack({"__main__.py": _POD_MAIN.encode()}, _make_shebang(interpreter))
     # A Python that was built from source may lack LZMA. The agent then leaves less room for its configuration.
@@ -145,21 +143,28 @@ def build_library(read: FileReader, entry: ModuleType) -> bytes:
     return _pack(_package_sources(read, entry), compression=zipfile.ZIP_DEFLATED)
 
 
-def _shorten_docstrings(code: bytes) -> bytes:
-    """Empty the docstrings, and drop the comments and the types of functions. Line numbers stay right."""
+def _minify(code: bytes) -> bytes:
+    """Drop the text that only a reader needs. The line numbers of a traceback stay right."""
     lines = code.split(b"\n")
-    for token in tokenize.tokenize(io.BytesIO(code).readline):
-        if token.type == tokenize.COMMENT:
-            number, column = token.start
-            lines[number - 1] = token.line[:column].rstrip().encode()
     for node in _walk_statements(ast.parse(code)):
-        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant) and isinstance(node.value.value, str):
-            first, last = node.lineno, node.end_lineno or node.lineno
-            lines[first - 1] = b" " * node.col_offset + b'"""' * (1 + (last == first))
-            if last > first:
-                lines[first:last] = [*[b""] * (last - first - 1), b'"""']
-        elif isinstance(node, ast.FunctionDef):
+        body = getattr(node, "body", ())
+        for child in body:
+            if isinstance(child, ast.Expr) and isinstance(child.value, ast.Constant):
+                first, last = child.lineno, child.end_lineno or child.lineno
+                # A block needs at least one statement.
+                rest = b" " * child.col_offset + b"pass" if len(body) == 1 else b""
+                lines[first - 1 : last] = [rest, *[b""] * (last - first)]
+        if isinstance(node, ast.FunctionDef):
             _drop_types(node, lines)
+    for token in tokenize.tokenize(io.BytesIO(b"\n".join(lines)).readline):
+        number = token.start[0]
+        if token.type == tokenize.COMMENT:
+            lines[number - 1] = lines[number - 1].removesuffix(token.string.encode()).rstrip()
+        elif token.type in (tokenize.NEWLINE, tokenize.NL) and number < len(lines):
+            # The next line is not inside a string. One space for each level of indentation is enough.
+            text = lines[number].lstrip(b" ")
+            level = (len(lines[number]) - len(text)) // 4
+            lines[number] = b" " * level + text
     return b"\n".join(lines)
 
 

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import ast
 import base64
 import json
 import os
@@ -29,6 +30,31 @@ def content() -> bytes:
 
 def test_fits_into_the_annotation_of_kubectl_apply(content: bytes) -> None:
     assert len(base64.b64encode(content)) < ANNOTATION_LIMIT - ROOM_FOR_CONFIGURATION
+
+
+def has_effect(statement: ast.stmt) -> bool:
+    is_docstring = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant)
+    return not is_docstring and not isinstance(statement, ast.Pass)
+
+
+def describe_program(code: bytes) -> tuple[str, list[int]]:
+    """Return the syntax tree without docstrings and the types of functions, and the line of each statement."""
+    tree = ast.parse(code)
+    for node in ast.walk(tree):
+        if isinstance(getattr(node, "body", None), list):
+            node.body = list(filter(has_effect, node.body))
+        if isinstance(node, ast.arg):
+            node.annotation = None
+        elif isinstance(node, ast.FunctionDef):
+            node.returns = None
+    return ast.dump(tree), [node.lineno for node in ast.walk(tree) if isinstance(node, ast.stmt)]
+
+
+def test_minified_code_is_the_same_program_on_the_same_lines() -> None:
+    sources = zipapp.collect_sources(entry=zipapp.pod)
+    sources["indented text"] = b'if True:\n    text = """\n        kept  # too\n    """  # dropped\n'
+    for path, code in sources.items():
+        assert describe_program(zipapp._minify(code)) == describe_program(code), path
 
 
 def test_runs_the_snapshot_command_and_leaves_no_file(content: bytes, tmp_path: Path) -> None:
