@@ -72,10 +72,7 @@ class ActionModule(Action):
         host = self._inspect("inspect", options, digest)
         if self._is_done(host):
             return self._conclude(options, host, self._keep(options, host))
-        wanted = options
-        if host["other_directory"]:
-            wanted = installation.redirect_metrics(options, host["other_directory"], host["writable"])
-        result = self._call(_INSTALLER, wanted)
+        result = self._call(_INSTALLER, options)
         if result.get("failed"):
             return result
         if not self._task.check_mode:

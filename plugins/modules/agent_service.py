@@ -45,6 +45,7 @@ options:
         C(_credential) to the option name. For example, replace C(url) with C(url_credential), and set it to the name
         of the credential.
       - The directories in C(state_directory), C(log_directory) and C(metrics_file) are created if they are missing.
+      - A C(metrics_file) in C(/var/lib/prometheus/node-exporter) moves to the directory of the running node_exporter.
     type: dict
     default: {}
   credentials:

@@ -52,6 +52,7 @@ from .desired_state import (
     credential_names,
     find_unused_credentials,
 )
+from .metrics_directory import follow_exporter
 from .service_files import check_service_files
 
 CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
@@ -86,7 +87,7 @@ class Outcome(NamedTuple):
         diff: each file's content before and after the change, without secrets.
         report: the report from the last run, or None if there is none.
         ran: whether the service was started to verify a change or to repeat a failed run.
-        warnings: systemd's warnings about the units.
+        warnings: systemd's warnings about the units, and those about node_exporter.
     """
 
     changes: list[str]
@@ -133,6 +134,8 @@ class Service:
     def install(self, *, verify: bool = True) -> Outcome:
         """Install, configure, start and test-run the service. Raises ServiceError and FileError."""
         self.check()
+        self.desired, warnings = follow_exporter(self.desired, self.host)
+        self._warnings += warnings
         desired, agent = self.desired, self.host.read(self.desired.path)
         interpreter = desired.interpreter or zipapp.parse_interpreter(agent) or PYTHON
         all_files = self._build_files(agent, interpreter)

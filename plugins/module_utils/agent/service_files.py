@@ -40,7 +40,7 @@ def check_service_files(unit_file: Path, unit: str, config: Mapping[str, Any]) -
     problems = []
     for option, path in dict.fromkeys(find_paths(config)):
         start = f"{unit_file.name} cannot read {path} (option {option}):"
-        if hidden := _find_hidden(path, settings):
+        if hidden := find_hidden(path, settings):
             problems.append(f"{start} {hidden}. Use another directory, such as /etc/custodes.")
         elif is_restricted and (denied := _find_denied_as(user, path)):
             problems.append(f"{start} {_explain(user, denied)}")
@@ -64,7 +64,8 @@ def find_paths(config: Any) -> Iterator[tuple[str, str]]:
         yield from find_paths(item)
 
 
-def _find_hidden(path: str, settings: Mapping[str, str]) -> Optional[str]:
+def find_hidden(path: str, settings: Mapping[str, str]) -> Optional[str]:
+    """Return which of a unit's settings hides a path, as a clause, or None."""
     for name, directories in _HIDDEN.items():
         for directory in directories if settings.get(name) in ("yes", "true") else ():
             if any(Path(one).is_relative_to(directory) for one in (path, os.path.realpath(path))):

@@ -8,6 +8,7 @@ from __future__ import annotations
 import grp
 import os
 import pwd
+import stat
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -161,10 +162,16 @@ class SnapshotService(Service):
     def _share_metrics(self, directory: str, own_gid: int) -> None:
         """On Debian, only root can write to this directory. If another role has set its group, join that group."""
         path = self.host.path(directory)
-        gid = path.stat().st_gid if path.exists() else 0
+        status = path.stat() if path.exists() else None
+        gid = status.st_gid if status else 0
+        # Bits are only added, so that other writers keep their access.
+        mode = stat.S_IMODE(status.st_mode) if status else 0
         if gid in (0, own_gid):
-            self._ensure(directory, Permissions(0o775, gid=own_gid))
-        elif gid not in os.getgrouplist(SNAPSHOT_USER, max(own_gid, 0)):
+            self._ensure(directory, Permissions(mode | 0o775, gid=own_gid))
+            return
+        if not mode & stat.S_IWGRP:
+            self._ensure(directory, Permissions(mode | stat.S_IRWXG))
+        if gid not in os.getgrouplist(SNAPSHOT_USER, max(own_gid, 0)):
             command = ["usermod", "--append", f"--groups={gid}", SNAPSHOT_USER]
             self._apply_change("user added to the group of the metrics", self._require, command)
 

@@ -16,12 +16,12 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
-from ..base import receipts
+from ..base import exporter, receipts
 from ..base.durations import parse_duration
 from ..base.errors import DetectionError, FileError
 from ..base.files import explain, read_own_json, read_regular
 from ..base.times import format_time, parse_time
-from . import exporter, records
+from . import records
 from .findings import POSTPONED, UNCHECKED
 from .scan_state import ScanState
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, TypedDict
 
 from ..backup.capacity import read_free_bytes
+from ..base import exporter
 from ..base.errors import FileError, RecoveryError, VaultConfigError
 from ..base.files import read_json, read_secret
 from ..base.programs import find_installed
@@ -48,6 +49,7 @@ UNIT_OPTIONS = {
     "TimeoutStartSec": "timeout",
     "IOSchedulingClass": "io_class",
     "MemoryMax": "memory_max",
+    exporter.UNIT_OPTION: "metrics_directory",
 }
 """The setting that each option of the agents' units shows."""
 _SHARED_FILE_SYSTEMS = ("nfs", "cifs", "smb", "ceph", "fuse", "9p", "virtiofs", "lustre", "gfs", "ocfs")

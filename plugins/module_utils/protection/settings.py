@@ -15,6 +15,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ..backup.objective import Deployed, Objective, derive_plan
+from ..base import exporter
 from ..base.durations import WHOLE_SECONDS, format_duration, parse_duration
 from ..settings.declaration import Basis, Kept, Options, Settings, declare
 from ..settings.parsers import as_given, one_of, to_bool, to_dict, to_list, to_text, to_words
@@ -23,7 +24,6 @@ from ..stores.spec import StoreSpec, read_stores
 DEFAULT_RPO = "30m"
 DEFAULT_LOCK = "requirements.lock"
 STATE_DIRECTORY = "/var/lib/custodes/vault-snapshot"
-_METRICS_DIRECTORY = "/var/lib/prometheus/node-exporter"
 _POD_SECURITY_CONTEXT = {
     "runAsNonRoot": True,
     "runAsUser": 65532,
@@ -211,7 +211,7 @@ class HostSettings(AgentSettings):
     randomized_delay: str = declare(_from_objective("randomized_delay"), _to_time_span, Kept.HOST | Kept.KIT)
     timeout: str = declare(_from_objective("timeout"), _to_time_span, Kept.HOST | Kept.KIT)
     io_class: str = declare("idle", one_of("idle", "best-effort"), Kept.HOST | Kept.KIT)
-    metrics_directory: str = declare(_METRICS_DIRECTORY, to_text, Kept.HOST | Kept.KIT_ALWAYS)
+    metrics_directory: str = declare(exporter.DEFAULT_DIRECTORY, to_text, Kept.HOST | Kept.KIT_ALWAYS)
     log_keep_days: float = declare(2, _to_days, Kept.HOST | Kept.KIT_ALWAYS)
     bound_cidrs: list[str] = declare([], to_words)
     secret_id_ttl: int = declare(0, WHOLE_SECONDS)
@@ -261,7 +261,7 @@ class RestoreTestSettings(Settings):
     timeout: str = declare("2h", _to_time_span, Kept.HOST | Kept.KIT)
     io_class: str = declare("idle", one_of("idle", "best-effort"), Kept.HOST | Kept.KIT)
     memory_max: str = declare("50%", to_text, Kept.HOST | Kept.KIT)
-    metrics_directory: str = declare(_METRICS_DIRECTORY, to_text, Kept.HOST | Kept.KIT, may_be_empty=True)
+    metrics_directory: str = declare(exporter.DEFAULT_DIRECTORY, to_text, Kept.HOST | Kept.KIT, may_be_empty=True)
     # Each host has its own time, and its own access to the seal.
     on_calendar: str = declare("*-*-* 04:00:00", to_text, Kept.HOST)
     node: Options = declare({}, to_dict, Kept.CONFIG)

@@ -22,6 +22,7 @@ vault_canary_audit_backends: []
 # Heartbeat to ping after each run: {url_credential: canary-heartbeat}. See docs/guides/monitoring.md.
 vault_canary_heartbeat: {}
 # Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
+# With the default, the role uses the directory of the running exporter.
 vault_canary_metrics_directory: /var/lib/prometheus/node-exporter
 # Run the canary to verify each change.
 vault_canary_verify: true

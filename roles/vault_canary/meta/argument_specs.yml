@@ -58,7 +58,9 @@ argument_specs:
         no_log: true
         default: {}
       vault_canary_metrics_directory:
-        description: Directory that the node_exporter textfile collector reads. If empty, the canary writes no metrics.
+        description: >-
+          Directory that the node_exporter textfile collector reads. If empty, the canary writes no metrics.
+          With the default, the role uses the directory of the running exporter.
         type: str
         default: /var/lib/prometheus/node-exporter
       vault_canary_verify:

@@ -10,5 +10,6 @@ vault_restore_test_on_calendar: "*-*-* 04:00:00"
 vault_restore_test_timeout: 2h
 vault_restore_test_io_class: idle
 vault_restore_test_memory_max: "50%"
+# With the default, the role uses the directory of the running node_exporter.
 vault_restore_test_metrics_directory: /var/lib/prometheus/node-exporter
 vault_restore_test_verify: true

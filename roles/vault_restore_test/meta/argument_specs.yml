@@ -54,7 +54,9 @@ argument_specs:
         type: str
         default: "50%"
       vault_restore_test_metrics_directory:
-        description: Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
+        description: >-
+          Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
+          With the default, the role uses the directory of the running exporter.
         type: str
         default: /var/lib/prometheus/node-exporter
       vault_restore_test_verify:

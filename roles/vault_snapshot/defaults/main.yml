@@ -27,6 +27,7 @@ vault_snapshot_timeout: "{{ __vault_snapshot_plan.timeout }}"
 vault_snapshot_io_class: idle
 vault_snapshot_verify: true
 vault_snapshot_state_directory: /var/lib/custodes/vault-snapshot{{ '-' ~ vault_snapshot_name if vault_snapshot_name else '' }}
+# With the default, the role uses the directory of the running node_exporter.
 vault_snapshot_metrics_directory: /var/lib/prometheus/node-exporter
 vault_snapshot_python: /usr/bin/python3
 vault_snapshot_requirements: requirements.lock

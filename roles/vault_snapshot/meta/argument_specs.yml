@@ -142,7 +142,9 @@ argument_specs:
         type: path
       vault_snapshot_metrics_directory:
         description: >-
-          Directory that the node_exporter textfile collector reads. If empty, the agent writes no metrics. Outside of C(/var/lib/prometheus),
+          Directory that the node_exporter textfile collector reads. If empty, the agent writes no metrics.
+          With the default, the role uses the directory of the running exporter. The directory becomes writable for its group,
+          which the agent joins. The agent's group replaces the group root. Outside of C(/var/lib/prometheus),
           only root may write to its parent directories, because a link in place of the directory prevents the service from starting.
         type: str
         default: /var/lib/prometheus/node-exporter

@@ -18,9 +18,9 @@ from pathlib import Path
 from typing import Any
 
 from ...base.errors import FileError
+from ...base.exporter import DEFAULT_DIRECTORY, choose_directory
 from ...base.files import read_own_json, write_json
 from ...base.paths import open_for_reading
-from ..exporter import DEFAULT_DIRECTORY
 from ..health import AGENT, FILES, Scanner
 from .rollout import summarize_report
 
@@ -41,18 +41,20 @@ def inspect(scanner: Scanner, request: str, directory: str, *, record: bool) -> 
     recorded: dict[str, Any] = {}
     with suppress(FileNotFoundError, FileError):
         recorded = read_own_json(path)
-    other = _choose_directory(scanner, recorded) if directory == DEFAULT_DIRECTORY else ""
+    installed = os.path.dirname(scanner.config.get("metrics_file") or "") or DEFAULT_DIRECTORY
+    must_move = False
+    if directory == DEFAULT_DIRECTORY:
+        directory = choose_directory(scanner.exporter_directories, installed)
+        must_move = directory != installed
     result = {
-        "other_directory": other,
-        "writable": _find_fixed_part(other),
-        "has_exporter": bool(directory) and os.path.realpath(other or directory) in scanner.exporter_directories,
+        "has_exporter": bool(directory) and os.path.realpath(directory) in scanner.exporter_directories,
         "is_current": False,
         "problems": [],
         "was_failing": False,
     }
     if not scanner.is_installed:
         return result
-    current = {"format": FORMAT, "digest": _digest_host(scanner, request), "other_directory": other}
+    current = {"format": FORMAT, "digest": _digest_host(scanner, request)}
     if record and current != recorded:
         write_json(path, current)
     found = list(scanner.check_last_scan())
@@ -61,7 +63,7 @@ def inspect(scanner: Scanner, request: str, directory: str, *, record: bool) -> 
     needs_reload = any(unit.get("NeedDaemonReload") == "yes" for unit in scanner.units.values())
     needs_repair = needs_reload or any(scanner.check_files()) or any(scanner.check_timers())
     report = {**scanner.state.last_run, "findings": scanner.state.list_open_findings()}
-    is_current = current == recorded and not needs_repair and not problems
+    is_current = current == recorded and not needs_repair and not problems and not must_move
     return {**result, "is_current": is_current, "problems": problems, "report": summarize_report(report)}
 
 
@@ -70,22 +72,6 @@ def _has_passed(scanner: Scanner, record: str) -> bool:
     with suppress(OSError):
         return all(os.stat(scanner.root + path).st_ctime_ns <= os.stat(record).st_mtime_ns for path in FILES)
     return False
-
-
-def _choose_directory(scanner: Scanner, recorded: Mapping[str, Any]) -> str:
-    """Return the directory to use instead of the default, or "". An exporter that is down does not undo the choice."""
-    directories, earlier = scanner.exporter_directories, str(recorded.get("other_directory", ""))
-    if not directories or earlier in directories:
-        return earlier
-    return "" if os.path.realpath(DEFAULT_DIRECTORY) in directories else directories[0]
-
-
-def _find_fixed_part(directory: str) -> str:
-    """Return the longest part that only root can replace. A link in ReadWritePaths keeps a service from starting."""
-    for parent in reversed(Path(directory).parents):
-        if parent.exists() and (parent.stat().st_uid or parent.stat().st_mode & 0o022):
-            return str(parent)
-    return directory
 
 
 def _digest_host(scanner: Scanner, request: str) -> str:
@@ -112,12 +98,3 @@ def digest_request(options: Mapping[str, Any]) -> str:
             with open(os.path.join(directory, name), "rb") as file:
                 digest.update(file.read())
     return digest.hexdigest()
-
-
-def redirect_metrics(options: Mapping[str, Any], directory: str, writable: str) -> dict[str, Any]:
-    """Return the options of agent_service with another directory in place of the default."""
-    config = dict(options["config"])
-    config["metrics_file"] = os.path.join(directory, os.path.basename(config["metrics_file"]))
-    old_line = f"ReadWritePaths=-{os.path.dirname(DEFAULT_DIRECTORY)}\n"
-    units = {name: text.replace(old_line, f"ReadWritePaths=-{writable}\n") for name, text in options["units"].items()}
-    return {**options, "config": config, "units": units}

@@ -260,7 +260,7 @@ ROWS = (
         "The backups stop",
         Failures.stop_backups,
         "backup|snapshot",
-        "Run protect_vault, scrape node_exporter on the Vault nodes or kube-state-metrics",
+        "Scrape node_exporter on the Vault nodes or kube-state-metrics, then run protect_vault",
     ),
     Row("log_backend_down", "A log backend is down", Failures.stop_log_backend, f"{_SHIPPERS}|loki|search", _SHIPPER),
     Row("shipper_stops", "A log shipper stops", Failures.stop_shipper, _SHIPPERS, _SHIPPER),
@@ -269,7 +269,7 @@ ROWS = (
         "A scanner stops",
         Failures.stop_scanner,
         "falco|wazuh|osquery",
-        "Run deploy_host_detection, scrape node_exporter on the hosts",
+        "Scrape node_exporter on the hosts, then run deploy_host_detection",
     ),
     Row(
         "certificate_not_renewed",

@@ -111,7 +111,8 @@ def read_test_settings(facts: Facts) -> Installed:
             del values["canaries"]
     if "server" in config:
         del values["node"], defaults["on_calendar"]
-        defaults["metrics_directory"] = _get_metrics_directory(facts["configs"]["snapshot"])
+        of_agent = _read_values(HostSettings, facts["configs"]["snapshot"], facts["units"]["snapshot"])
+        defaults["metrics_directory"] = of_agent.get("metrics_directory", "")
     return Installed(values, defaults)
 
 
@@ -120,12 +121,8 @@ def _read_values(group: type[Settings], config: Options, units: dict[str, str]) 
         return {}
     names = [setting.name for setting in group.list_settings() if Kept.CONFIG in setting.kept]
     values = {name: "" if config[name] is None else config[name] for name in names if name in config}
-    values["metrics_directory"] = _get_metrics_directory(config)
+    values["metrics_directory"] = os.path.dirname(config.get("metrics_file") or "")
     for option, name in UNIT_OPTIONS.items():
         if option in units:
             values[name] = units[option]
     return values
-
-
-def _get_metrics_directory(config: Options) -> str:
-    return os.path.dirname(config.get("metrics_file") or "")

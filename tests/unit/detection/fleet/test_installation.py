@@ -8,8 +8,9 @@ from __future__ import annotations
 import os
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import exporter
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import exporter, health
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import fitness, installation
 from unit.detection.tree import Tree
 
@@ -60,6 +61,15 @@ def test_a_host_is_skipped_only_while_nothing_has_changed(host, disturb):
     assert is_current()
     disturb(host)
     assert not is_current()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("read", "is_current"), [([], True), ([exporter.DEFAULT_DIRECTORY], True), (["/a"], False)])
+def test_a_host_is_not_skipped_if_its_exporter_reads_another_directory(host, monkeypatch, read, is_current):
+    installation.inspect(host.scanner(), "digest", exporter.DEFAULT_DIRECTORY, record=True)
+    monkeypatch.setattr(exporter, "find_directories", lambda _proc: read)
+    result = installation.inspect(host.scanner(), "digest", exporter.DEFAULT_DIRECTORY, record=False)
+    assert (result["is_current"], result["has_exporter"]) == (is_current, bool(read))
 
 
 @pytest.mark.slow

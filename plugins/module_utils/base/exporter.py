@@ -13,7 +13,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 DEFAULT_DIRECTORY = "/var/lib/prometheus/node-exporter"
-"""The default of the role, and of Debian's build of the exporter."""
+"""The default of the roles, and of Debian's build of the exporter."""
+UNIT_OPTION = "X-MetricsDirectorySetting"
+"""Keeps the setting in the unit of a service that writes to the exporter's directory instead. systemd ignores it."""
 
 _FLAG = "--collector.textfile.directory"
 _PROGRAM = r"(?:prometheus-)?node[-_]exporter[\w.-]*"
@@ -21,17 +23,40 @@ _PLAIN_PATH = r"(?a)(?:/[\w.+@-]+)+"
 """The path becomes a word in a systemd unit."""
 
 
-def find_directories(proc: str = "/proc") -> list[str]:
-    """Return the directories by their paths on this host."""
-    found: list[str] = []
-    for pid in sorted(filter(str.isdigit, os.listdir(proc)), key=int):
+def list_exporters(proc: str = "/proc") -> list[str]:
+    """Return the directory in `proc` of each exporter that runs as a service."""
+    found = []
+    pids = filter(str.isdigit, os.listdir(proc)) if os.path.isdir(proc) else ()
+    for pid in sorted(pids, key=int):
         process = f"{proc}/{pid}"
         with suppress(OSError):
             # Reading the command line can block, if the process waits for a dead file system.
             if "node" in _read(f"{process}/comm") and _is_service(process):
-                for pattern in _list_patterns(_read(f"{process}/cmdline").split("\0")):
-                    found += _locate(process, pattern)
+                program = os.path.basename(_read_command(process)[0])
+                if re.fullmatch(_PROGRAM, program):
+                    found.append(process)
+    return found
+
+
+def find_directories(proc: str = "/proc") -> list[str]:
+    """Return the directories by their paths on this host."""
+    found: list[str] = []
+    for process in list_exporters(proc):
+        with suppress(OSError):
+            for pattern in _list_patterns(_read_command(process)):
+                found += _locate(process, pattern)
     return [path for path in found if re.fullmatch(_PLAIN_PATH, path)]
+
+
+def choose_directory(directories: Sequence[str], earlier: str) -> str:
+    """Return the directory to use if the user has set none. An exporter that is down does not undo the choice."""
+    if not directories or earlier in directories:
+        return earlier
+    return DEFAULT_DIRECTORY if os.path.realpath(DEFAULT_DIRECTORY) in directories else directories[0]
+
+
+def _read_command(process: str) -> list[str]:
+    return _read(f"{process}/cmdline").split("\0")
 
 
 def _read(path: str) -> str:
@@ -52,7 +77,7 @@ def _is_service(process: str) -> bool:
 def _list_patterns(words: Sequence[str]) -> list[str]:
     program = os.path.basename(words[0])
     is_left_out = "--collector.disable-defaults" in words and "--collector.textfile" not in words
-    if not re.fullmatch(_PROGRAM, program) or is_left_out or "--no-collector.textfile" in words:
+    if is_left_out or "--no-collector.textfile" in words:
         return []
     patterns = []
     for previous, word in zip(words, words[1:]):
