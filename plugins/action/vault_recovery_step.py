@@ -45,8 +45,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
     Settings,
     normalize_lists,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
-    STORES_SPEC,
     is_url,
     locate_snapshot,
     parse_stores,

@@ -86,7 +86,7 @@ from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.configuration_snapshots import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
 
 
 def main() -> None:

@@ -175,7 +175,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
     CONNECTION_SPEC,
     SecurityDrModule,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
 
 OPTIONS = {
     "state_directory": {"type": "path", "default": "/var/lib/custodes/vault-snapshot"},

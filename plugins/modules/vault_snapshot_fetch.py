@@ -214,8 +214,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed 
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC, open_store
 
 
 def main() -> None:

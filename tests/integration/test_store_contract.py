@@ -31,7 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
     unlock_store,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import OPTIONS
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import TYPES
 from azure.storage.blob import generate_container_sas
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, make_options, put
 from integration.test_snapshot_stores import closed_address as closed_address  # noqa: PLC0414 - a fixture
@@ -41,7 +41,7 @@ from lab.recovery import Recovery
 from pyrage import x25519
 from unit.raft_log import test_log_archive as log
 
-KINDS = [pytest.param(kind, marks=() if kind in ("filesystem", "s3") else pytest.mark.extra) for kind in OPTIONS]
+KINDS = [pytest.param(kind, marks=() if kind in ("filesystem", "s3") else pytest.mark.extra) for kind in TYPES]
 IDENTITY = x25519.Identity.generate()
 RECIPIENTS = {"age_recipients": [str(IDENTITY.to_public())]}
 _numbers = itertools.count()

@@ -1,19 +1,134 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check the lists that a new store or detection rule must extend. See CONTRIBUTING.md."""
+"""Check the recipes for a new store and a new detection rule. See CONTRIBUTING.md."""
 
 from __future__ import annotations
+
+import importlib
+import shutil
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import SECRET_OPTIONS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import OPTIONS
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import TYPES
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.credentials import CREDENTIALS
 
-NO_LOG = {name for options in OPTIONS.values() for name, option in options.items() if option.get("no_log")}
+NO_LOG = {name for name, option in STORES_SPEC["stores"]["options"].items() if option.get("no_log")}
 # These options contain a secret only by mistake, or inside a URL.
 SECRETS = sorted(NO_LOG - {"age_recipients", "proxies", "agent_proxies"})
+
+MODULE_UTILS = Path(__file__).resolve().parents[2] / "plugins/module_utils"
+BOX_SOURCE = """
+from .options import BUCKET, PREFIX, SDK_OPTIONS, SECRET, TEXT
+from .sdk import SdkStore
+
+
+class BoxStore(SdkStore):
+    kind = "box"
+    scheme = "bx"
+    url_forms = (rf"bx://{BUCKET}{PREFIX}",)
+    default_server = "https://box.invalid"
+    option_specs = {"bucket": TEXT, "shelf": TEXT, **SDK_OPTIONS, "box_password": SECRET, "box_token": SECRET}
+    required_options = ("bucket",)
+    backup_only_options = ("shelf",)
+    questions = ("box_password",)
+    temporary_credentials = ("box_token",)
+    key_variables = {"BOX_PASSWORD": "box_password"}
+    lock_feature = "a padlock"
+
+    def __init__(self, options):
+        super().__init__(options, f"bx://{options['bucket']}")
+
+
+# The tests send no request.
+BoxStore.__abstractmethods__ = frozenset()
+"""
+BOX = {"type": "box", "bucket": "b", "prefix": "prod"}
+Load = Callable[[str], Any]
+
+
+def replace_in_file(path: Path, old: str, new: str) -> None:
+    text = path.read_text()
+    assert text.count(old) == 1
+    path.write_text(text.replace(old, new))
+
+
+@pytest.fixture(scope="module")
+def load(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Load]:
+    """Follow the recipe in a copy of the code, and return a function that imports a module of that copy."""
+    root = tmp_path_factory.mktemp("recipe") / "with_box"
+    shutil.copytree(MODULE_UTILS, root, ignore=shutil.ignore_patterns("__pycache__"))
+    (root / "stores/box.py").write_text(BOX_SOURCE)
+    replace_in_file(root / "stores/__init__.py", "from .encrypted", "from .box import BoxStore\nfrom .encrypted")
+    replace_in_file(root / "stores/__init__.py", "GcsStore, ", "GcsStore, BoxStore, ")
+    replace_in_file(root / "base/secret_patterns.py", '"sas_token"', '"sas_token", "box_password", "box_token"')
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(root.parent)
+        yield lambda name: importlib.import_module(f"{root.name}.{name}")
+    for name in [name for name in sys.modules if name.partition(".")[0] == root.name]:
+        del sys.modules[name]
+
+
+@pytest.mark.slow
+class TestNewStore:
+    def test_opens_from_its_url(self, load: Load) -> None:
+        store = load("stores").open_store("bx://b/prod?shelf=top&max_mib_per_second=1")
+        assert store.options == {"bucket": "b", "prefix": "prod", "shelf": "top", "max_mib_per_second": 1}
+
+    @pytest.mark.parametrize(
+        ("store", "advice"),
+        [({"type": "box"}, "missing bucket"), ({"bucket": "b"}, "bx://BUCKET"), ("ftp://b", "bx://BUCKET/PREFIX")],
+    )
+    def test_is_part_of_the_advice(self, load: Load, store: object, advice: str) -> None:
+        with pytest.raises(load("base.errors").StoreError, match=advice):
+            load("stores").open_store(store)
+
+    def test_is_an_option_of_the_modules(self, load: Load) -> None:
+        options = load("stores").STORES_SPEC["stores"]["options"]
+        assert "box" in options["type"]["choices"]
+        assert options["box_password"]["no_log"]
+
+    def test_has_an_identity_and_needs_its_sdk(self, load: Load) -> None:
+        store = load("stores.spec").StoreSpec({**BOX, "endpoint_url": "https://box.invalid"})
+        assert (store.label, store.identity.server) == ("bx://b/prod", "")
+        assert store.needs_optional_packages
+
+    def test_is_known_to_the_assessment(self, load: Load) -> None:
+        backups = SimpleNamespace(options=BOX, label="bx://b/prod", region="attic")
+        lock = SimpleNamespace(is_available=False)
+        assert load("assessment.fixes").format_store(BOX) == "bx://b/prod"
+        assert load("assessment.places").Places(None, [], None, "").locate(backups) == "attic"
+        assert "a padlock" in load("assessment.disasters")._describe_weak_lock(backups, lock, "")
+
+    def test_gets_its_key_from_a_question_or_the_environment(self, load: Load) -> None:
+        module = load("kit.store_access")
+        access = module.StoreAccess("ask", False, {}, lambda _question: " typed\n", pytest.fail)
+        assert access.choose([{**BOX, "box_token": "old"}], []) == [{**BOX, "box_password": "typed"}]
+        assert module.find_exported_key(BOX, {"BOX_PASSWORD": "exported"}) == {"box_password": "exported"}
+
+    def test_goes_into_a_kit(self, load: Load) -> None:
+        kit = load("backup.recovery_kit")
+        assert kit.drop_backup_options({**BOX, "shelf": "top"}) == BOX
+        assert list(kit.collect_warnings({**BOX, "box_password": "p"}, "")) == []
+        assert "expire" in next(kit.collect_warnings({**BOX, "box_token": "t"}, ""))
+
+    def test_keeps_its_secrets(self, load: Load) -> None:
+        assert "open-sesame" not in load("agent.desired_state").format_for_diff({"box_token": "open-sesame"})
+        assert load("base.secret_values").clean_secrets({"box_token": "t\n"}) == {"box_token": "t"}
+        assert "box_token" in load("recovery.engine.context")._SECRET_OPTIONS
+
+
+@pytest.mark.parametrize("kind", TYPES)
+def test_store_declares_each_of_its_secrets_as_a_credential(kind: str) -> None:
+    assert set(TYPES[kind].option_specs) & set(SECRETS) <= set(CREDENTIALS)
 
 
 @pytest.mark.parametrize("name", SECRETS)

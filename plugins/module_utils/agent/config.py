@@ -16,12 +16,12 @@ from typing import Any, Optional
 from ..base.directories import open_directory
 from ..base.errors import ConfigError, FileError
 from ..base.files import RENAME_ADVICE, explain, read_json, read_secret
+from ..base.secret_patterns import STORE_SECRETS
 
 CREDENTIAL_SUFFIX = "_credential"
 SECRET_OPTIONS = frozenset(
-    {"token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", "secret_key", "session_token"}
+    {"token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", *STORE_SECRETS}
     | {"restored_secret_id", "current_key", "previous_key", "client_secret"}
-    | {"service_account_key", "access_token", "account_key", "sas_token", "age_identity", "log_key"}
 )
 """Options of logins, snapshot stores and seals that are treated as secrets in every section."""
 

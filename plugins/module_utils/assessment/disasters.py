@@ -13,6 +13,7 @@ from ..catalog.escrows import Fit, compare_keys
 from ..offline.node_options import SEAL_TYPES
 from ..recovery.restore.risks import find_login_problem
 from ..snapshot.manifest import known_dependencies
+from ..stores.base import get_type
 from .agents import require_backups
 from .estate import ALL, FAILS, NONE, SURVIVES, UNKNOWN, Estate, Verdict, rank
 from .facts import Backups, Lock, Login, NoSnapshot, Snapshot, Unknown
@@ -193,7 +194,7 @@ def _restore_after_theft(estate: Estate, store: Backups, _snapshot: Snapshot, re
 def _describe_weak_lock(store: Backups, lock: Lock, mode: str) -> str:
     state, right = ("has a GOVERNANCE lock", "bypass it") if mode else ("is not locked", "delete old versions")
     why = f"The newest snapshot in {store.label} {state}. It is lost if the backup's credentials may {right}."
-    feature = {"gcs": "object retention", "azure": "version-level immutability"}.get(store.options["type"])
+    feature = get_type(store.options["type"]).lock_feature
     if feature and not lock.is_available:
         why += f" A lock needs {feature}, which is not enabled there. Enable it, or set a locked retention policy."
     return why

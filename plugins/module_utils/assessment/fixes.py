@@ -16,6 +16,7 @@ from urllib.parse import quote
 from ..catalog.escrows import locate_escrow
 from ..net.kubectl import Kubectl
 from ..report.commands import format_playbooks
+from ..stores.base import TYPES
 from ..stores.identity import identify
 from ..vault.products import OPENBAO
 from .facts import Backups, Cluster, Lock, Regions
@@ -24,7 +25,6 @@ from .places import PORTABLE_SEALS, Places
 LOCK = {"object_lock_mode": "COMPLIANCE", "object_lock_days": 7}
 PLACEHOLDER = re.compile(r"\b(?:BUCKET|CURRENT_INVENTORY|NEW_NODE|PROFILE|(?:STORE|CLUSTER|SEAL)_REGION|SEAL\.yml)\b")
 """The words that stand for a value that the assessment was not given."""
-_SCHEMES = {"s3": "s3", "gcs": "gs", "azure": "az"}
 
 
 def format_store(options: Mapping[str, Any]) -> str:
@@ -33,7 +33,8 @@ def format_store(options: Mapping[str, Any]) -> str:
         return str(options["path"])
     place = ("type", "bucket", "container", "prefix")
     query = "&".join(f"{name}={quote(str(value), ':/')}" for name, value in options.items() if name not in place)
-    url = f"{_SCHEMES[options['type']]}://{options.get('bucket') or options['container']}/{options.get('prefix', '')}"
+    scheme = TYPES[options["type"]].scheme
+    url = f"{scheme}://{options.get('bucket') or options['container']}/{options.get('prefix', '')}"
     return url.rstrip("/") + (f"?{query}" if query else "")
 
 

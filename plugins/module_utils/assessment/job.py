@@ -13,7 +13,7 @@ from typing import Any
 from ..base.durations import SECONDS
 from ..base.errors import ConfigError
 from ..base.times import format_utc
-from ..stores.options import STORES_SPEC
+from ..stores import STORES_SPEC
 from ..vault.connection import Connection
 from . import disasters
 from .cluster import observe_cluster

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
+from ..stores.base import get_type
 from ..stores.regions import get_place, is_aws
 from .facts import Backups, Cluster, Regions, Unknown
 
@@ -59,7 +60,7 @@ class Places:
         given = str(options.get("region", "")).lower()
         if is_aws(options):
             return store.region or given
-        if options["type"] == "gcs" and "endpoint_url" not in options:
+        if get_type(options["type"]).default_server and "endpoint_url" not in options:
             return store.region
         # Every S3 client needs a region. It names a place only if the user has named that of the cluster too.
         return get_place(options, given) if self._named_site else ""

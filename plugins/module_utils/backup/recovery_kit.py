@@ -14,23 +14,19 @@ from ..base.directories import open_directory
 from ..base.errors import FileError
 from ..base.files import explain, read_regular
 from ..base.paths import split
-from ..stores.options import parse_stores
+from ..base.secret_patterns import STORE_SECRETS
+from ..stores.base import TYPES
+from ..stores.credentials import CREDENTIALS, TEMPORARY_CREDENTIALS
+from ..stores.options import LOCK_OPTIONS, parse_stores
 
 VAULT_CA, STORE_CA = "vault-ca.pem", "store-ca.pem"
 MAX_BUNDLE_BYTES = 4 * 2**20
 """Maximum size in bytes of a CA bundle."""
 
 _BACKUP_ONLY_OPTIONS = {
-    "required",
-    "retention",
-    "interval_hours",
-    "max_mib_per_second",
-    "vault_region",
-    "on_missing_protection",
-    "object_lock_mode",
-    "object_lock_days",
-    "storage_class",
-    "part_size_mib",
+    *("required", "retention", "interval_hours", "max_mib_per_second", "storage_class", "part_size_mib"),
+    *LOCK_OPTIONS,
+    *(name for store in TYPES.values() for name in store.backup_only_options),
 }
 
 ANSIBLE_CFG = """\
@@ -149,7 +145,7 @@ def collect_warnings(store: Mapping[str, Any], place: str) -> Iterator[str]:
             f"The backup has no bucket. The controller needs a copy of {store['path']}, because that directory is lost "
             "if this host is lost."
         )
-    elif store.keys() & {"session_token", "access_token"}:
+    elif store.keys() & TEMPORARY_CREDENTIALS:
         yield f"The bucket's session token will expire. Replace the credentials {place} with permanent ones."
-    elif not store.keys() & {"secret_key", "service_account_key", "account_key", "sas_token"}:
+    elif not store.keys() & CREDENTIALS & set(STORE_SECRETS):
         yield "The backup uses the role or profile of its host. The controller needs its own access to the bucket."

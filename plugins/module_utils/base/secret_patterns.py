@@ -11,6 +11,11 @@ from __future__ import annotations
 
 import re
 
+STORE_SECRETS = (
+    *("secret_key", "session_token", "service_account_key", "access_token", "account_key", "sas_token"),
+    *("age_identity", "log_key"),
+)
+"""The secret options of the stores, for the code that must not import their classes, such as a host scan."""
 CONFIDENTIAL_NAME = (
     r"(?i)(?!cert_auth_private_key\Z)"  # This option holds a path.
     r"(?:.*[_.-])?(?:[^\W_]*password|passwd|pass|passphrase|pwd|secret[_-]id|[^\W_]*token|jwt|pin|"

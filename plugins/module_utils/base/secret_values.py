@@ -8,13 +8,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from .secret_patterns import STORE_SECRETS
 from .text_files import repair_text
 
 _PASSWORDS = frozenset({"password", "url_password"})
 _OPTIONS = _PASSWORDS.union(
     {"token", "role_id", "secret_id", "jwt", "restored_role_id", "restored_secret_id", "target_token", "api_key"},
-    {"aws_access_key", "aws_secret_key", "aws_security_token", "access_key", "secret_key", "session_token"},
-    {"service_account_key", "access_token", "account_key", "sas_token", "age_identity", "log_key"},
+    {"aws_access_key", "aws_secret_key", "aws_security_token", "access_key"},
+    STORE_SECRETS,
 )
 
 

@@ -15,15 +15,13 @@ from ..base.errors import ConfigError, StoreError
 from ..base.secret_values import clean_secrets
 from ..catalog.copies import isolate_store
 from ..stores import open_store
+from ..stores.base import get_type
 from ..stores.credentials import CREDENTIALS, QUESTIONS, drop_credentials, has_credentials, is_refusal
 from ..stores.identity import has_same_bucket, identify
-from ..stores.options import OPTIONS
+from ..stores.options import get_options
 
 Options = dict[str, Any]
 VARIABLE = "vault_store_credentials"
-_SDK_VARIABLES = {"s3": ("AWS_ACCESS_KEY_ID", "AWS_PROFILE"), "gcs": ("GOOGLE_APPLICATION_CREDENTIALS",)}
-"""The SDK reads these itself if a store has no credentials."""
-_AZURE_VARIABLES = {"AZURE_STORAGE_SAS_TOKEN": "sas_token", "AZURE_STORAGE_KEY": "account_key"}
 PROBE = {"timeout": 5, "retries": 0}
 """A bucket that is lost must not delay the playbook twice."""
 
@@ -80,7 +78,7 @@ class StoreAccess:
         if self.credentials == "role":
             return {}
         key = self._ask_key(store) if self.credentials == "ask" else self.credentials
-        valid = set(CREDENTIALS) & set(OPTIONS[store["type"]])
+        valid = set(CREDENTIALS) & set(get_options(store["type"]))
         if not (key and isinstance(key, Mapping) and set(key) <= valid):
             raise ConfigError(f"Cannot use {VARIABLE}: it gives no key. Nothing was changed. {_advise(store)}")
         return clean_secrets(key)
@@ -127,11 +125,10 @@ class StoreAccess:
 
 def find_exported_key(store: Mapping[str, Any], environ: Mapping[str, str]) -> Options | None:
     """Return the options with which a store uses the key in the environment, or None if that has no key."""
-    if store.get("type") == "azure":
-        keys = ({option: environ[name]} for name, option in _AZURE_VARIABLES.items() if environ.get(name))
-        return next(keys, None)
-    names = _SDK_VARIABLES.get(store.get("type", ""), ())
-    return {} if any(map(environ.get, names)) else None
+    for variable, option in get_type(store.get("type")).key_variables.items():
+        if environ.get(variable):
+            return {option: environ[variable]} if option else {}
+    return None
 
 
 def _identify_key(store: Options) -> tuple[object, ...]:

@@ -14,8 +14,7 @@ from ..base.durations import SECONDS
 from ..base.errors import StoreError
 from ..catalog.request import LATEST, PREVIOUS, Request
 from ..catalog.sources import find_source
-from ..stores import open_store
-from ..stores.options import STORES_SPEC
+from ..stores import STORES_SPEC, open_store
 from ..vault.key_shares import parse_key_shares
 from . import escrow
 from .node_options import NODE_SPEC

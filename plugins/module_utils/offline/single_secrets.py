@@ -33,9 +33,8 @@ from ..catalog.request import Request
 from ..catalog.retrieval import describe_compared
 from ..snapshot.chosen import Replay, get_moment
 from ..snapshot.manifest import taken_by
-from ..stores import open_store
+from ..stores import STORES_SPEC, open_store
 from ..stores.base import Store
-from ..stores.options import STORES_SPEC
 from ..vault.client import VaultClient
 from ..vault.cluster_name import read_cluster_name
 from ..vault.generate_root import generate_root

@@ -18,8 +18,8 @@ from ..base.errors import ProtectionError, StoreError
 from ..base.secret_values import clean_secrets
 from ..settings.declaration import Options
 from ..stores import open_store
+from ..stores.base import get_type
 from ..stores.credentials import CREDENTIALS, QUESTIONS, is_refusal
-from ..stores.options import REQUIRED
 from ..stores.spec import StoreSpec, read_stores
 from . import buckets, storage
 from .observation import Cluster
@@ -183,7 +183,7 @@ class StoreChoice:
 
 def _check_place(store: StoreSpec) -> None:
     """Raise the error of `open_store` for an unknown type or a missing place, before a question names the store."""
-    required = REQUIRED.get(store.get("type", ""))
+    required = get_type(store.get("type")).required_options
     if not (required and all(map(store.get, required))):
         open_store(store)
 

@@ -14,7 +14,7 @@ from ..base.errors import ProtectionError
 from ..base.secret_values import clean_secrets
 from ..kit.store_access import VARIABLE
 from ..settings.declaration import Options
-from ..stores.credentials import CREDENTIALS, QUESTIONS
+from ..stores.credentials import CREDENTIALS, QUESTIONS, TEMPORARY_CREDENTIALS
 from ..stores.spec import StoreSpec, read_stores
 from ..vault.connection import Connection
 from ..vault.login_history import LoginHistory
@@ -84,7 +84,7 @@ def choose_keys(kit: Mapping[str, Any], given: Mapping[str, Any], ask: Callable[
     key = _select_key(used)
     is_renewed = key != _select_key(saved)
     # An exported or temporary key is the operator's own, and must not stay on the hosts.
-    is_lasting = bool(key) and key.keys().isdisjoint(("session_token", "access_token", "profile"))
+    is_lasting = bool(key) and key.keys().isdisjoint((*TEMPORARY_CREDENTIALS, "profile"))
     has_own_key = bool(kit.get(KIT_KEY))
     if isinstance(given.get(VARIABLE), Mapping) and is_lasting:
         return {"store_credentials": key}

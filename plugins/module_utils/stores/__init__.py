@@ -14,14 +14,33 @@ from ..base.durations import Duration
 from ..base.errors import StoreError
 from ..base.secret_values import clean_secrets
 from .azure_blob import AzureStore
-from .base import Store
+from .base import TYPES, Store
 from .encrypted import EncryptedStore
 from .filesystem import FilesystemStore
 from .gcs import GcsStore
 from .metered import MeteredStore, limit_rate
-from .options import BACKUP_OPTIONS, OPTIONS, REQUIRED, parse_store
+from .options import BACKUP_OPTIONS, get_options, parse_store, parse_stores
 from .s3 import S3Store
 from .s3_client import format_label
+
+TYPES.update({store.kind: store for store in (FilesystemStore, S3Store, GcsStore, AzureStore)})
+
+STORES_SPEC: dict[str, dict[str, Any]] = {
+    "stores": {
+        "type": "list",
+        "elements": "dict",
+        "required": True,
+        "aliases": ["destinations"],
+        "context": {"normalize": parse_stores},
+        "options": {
+            "url": {"type": "str"},
+            **BACKUP_OPTIONS,
+            "type": {"type": "str", "choices": sorted(TYPES)},
+            **{name: spec for kind in TYPES for name, spec in get_options(kind).items()},
+        },
+    },
+}
+"""Options of every module that writes or reads snapshots in stores."""
 
 _PYTHON_TYPES = {"str": str, "path": str, "int": int, "raw": int, "dict": dict, "list": list}
 """Python type for each type name in an Ansible argument spec."""
@@ -44,10 +63,10 @@ def open_store(options: Mapping[str, Any] | str) -> Store:
     """
     set_options = {name: value for name, value in clean_secrets(parse_store(options)).items() if value is not None}
     kind = set_options.get("type")
-    if kind not in OPTIONS:
-        raise StoreError(f"A destination's type must be one of {', '.join(sorted(OPTIONS))}, not {kind!r}.")
+    if kind not in TYPES:
+        raise StoreError(f"A destination's type must be one of {', '.join(sorted(TYPES))}, not {kind!r}.")
     store_options = {name: value for name, value in set_options.items() if name not in BACKUP_OPTIONS}
-    for name, spec in OPTIONS[kind].items():
+    for name, spec in get_options(kind).items():
         if isinstance(spec["type"], Duration) and isinstance(store_options.get(name), str):
             try:
                 store_options[name] = spec["type"](store_options[name])
@@ -65,8 +84,7 @@ def open_store(options: Mapping[str, Any] | str) -> Store:
 
 def _open_plain_store(kind: str, options: Mapping[str, Any]) -> Store:
     if kind != "filesystem":
-        classes: dict[str, Callable[[Mapping[str, Any]], Store]] = {"s3": S3Store, "gcs": GcsStore, "azure": AzureStore}
-        return classes[kind](options)
+        return cast("Callable[..., Store]", TYPES[kind])(options)
     if not os.path.isabs(options["path"]):
         raise StoreError(
             f"The destination {options['path']} is not an absolute path. Use a path that starts with a slash."
@@ -75,14 +93,14 @@ def _open_plain_store(kind: str, options: Mapping[str, Any]) -> Store:
 
 
 def _check_names(kind: str, options: Mapping[str, Any]) -> None:
-    types = {name: _PYTHON_TYPES[spec["type"]] for name, spec in OPTIONS[kind].items()}
+    types = {name: _PYTHON_TYPES[spec["type"]] for name, spec in get_options(kind).items()}
     unknown = sorted(set(options) - set(types))
     if unknown:
         raise StoreError(
             f"Unknown option {', '.join(map(repr, unknown))} for destination type '{kind}'. Valid options: "
             f"{', '.join(types)}."
         )
-    missing = [name for name in REQUIRED[kind] if not options.get(name)]
+    missing = [name for name in TYPES[kind].required_options if not options.get(name)]
     if missing:
         raise StoreError(f"The {kind} destination is missing {', '.join(missing)}.")
     for name, value in options.items():
@@ -105,7 +123,7 @@ def _check_values(kind: str, options: Mapping[str, Any]) -> None:
     if "age_recipients" in options and not options["age_recipients"]:
         raise StoreError(f"{subject} has an empty age_recipients. Add a public key, or remove the option.")
     for name, value in options.items():
-        choices = OPTIONS[kind][name].get("choices")
+        choices = get_options(kind)[name].get("choices")
         if choices and value not in choices:
             raise StoreError(
                 f"{subject} sets {name} to {value!r}. Valid values: {', '.join(choices[:-1])} or {choices[-1]}."

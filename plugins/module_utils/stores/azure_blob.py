@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime
 from functools import cached_property
-from typing import Any, Optional
+from typing import Any, ClassVar, Optional
 from urllib.parse import urlsplit
 
 from ..base.errors import RefusedError, StoreError
@@ -21,8 +21,12 @@ from ..net.proxies import ignore_system_proxies
 from ..net.tls import find_system_trust_store, prepare_ca_file
 from ..snapshot.names import UNKNOWN_TIME
 from .base import make_import_error
+from .options import BUCKET, PREFIX, SDK_OPTIONS, SECRET, TEXT
 from .sdk import Properties, SdkStore, configure_session
 from .versions import FOLDER, Version
+
+_HOST = r"(?P<account>[a-z0-9]+)\.(?:blob|dfs)\.(?P<cloud>core\.(?:windows\.net|usgovcloudapi\.net|chinacloudapi\.cn))"
+_KEYS = {"account_key": SECRET, "sas_token": SECRET}
 
 
 def _is_directory(blob: Any) -> bool:
@@ -55,6 +59,15 @@ class _Upload:
 class AzureStore(SdkStore):
     """A container, or a prefix in a container. Raises StoreError if the SDK is missing."""
 
+    kind = "azure"
+    scheme = "az"
+    url_forms = (rf"(?:az|azure|abfss?|wasbs?)://{BUCKET}(?:@{_HOST})?{PREFIX}", rf"https://{_HOST}/{BUCKET}{PREFIX}")
+    option_specs: ClassVar = {"container": TEXT, "encryption_scope": TEXT, **SDK_OPTIONS, **_KEYS}
+    required_options = ("endpoint_url", "container")
+    questions = ("sas_token",)
+    other_credentials = ("account_key",)
+    key_variables: ClassVar = {"AZURE_STORAGE_SAS_TOKEN": "sas_token", "AZURE_STORAGE_KEY": "account_key"}
+    lock_feature = "version-level immutability"
     key_option = "encryption_scope"
 
     def __init__(self, options: Mapping[str, Any]) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Any, Protocol
+from typing import Any, ClassVar, Protocol
 
 from ..base import activity
 from ..base.errors import StoreError
@@ -83,6 +83,38 @@ class Listing:
             for name, size in self.sizes.items()
             if (is_snapshot_name(name) or name == requested) and is_readable_name(name)
         ]
+
+
+class StoreType:
+    """The declarations of a store's class. All other code learns from them which types exist and what they need.
+
+    Attributes:
+        url_forms: patterns of its URLs, with the groups bucket and prefix. One of them must accept the `scheme`.
+        default_server: pattern of the endpoint that the SDK uses without endpoint_url.
+        questions: the credentials that the playbooks ask for. `temporary_credentials` are those that expire.
+        key_variables: the option for each environment variable with a key, or "" if the SDK reads it itself.
+        lock_feature: the provider's name for the feature that object_lock_mode needs.
+    """
+
+    kind = scheme = default_server = lock_feature = ""
+    url_forms: tuple[str, ...] = ()
+    option_specs: ClassVar[Mapping[str, dict[str, Any]]] = {}
+    required_options: tuple[str, ...] = ()
+    backup_only_options: tuple[str, ...] = ()
+    questions: tuple[str, ...] = ()
+    temporary_credentials: tuple[str, ...] = ()
+    other_credentials: tuple[str, ...] = ()
+    key_variables: ClassVar[Mapping[str, str]] = {}
+    needs_optional_packages = False
+
+
+TYPES: dict[str, type[StoreType]] = {}
+"""The class of each type of store. This package's __init__.py adds them, because they import this file."""
+
+
+def get_type(kind: object) -> type[StoreType]:
+    """Return the class of a type of store. For an unknown type, return a class that declares nothing."""
+    return TYPES.get(str(kind), StoreType)
 
 
 class Writer(Protocol):

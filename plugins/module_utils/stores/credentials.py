@@ -9,14 +9,15 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..base.errors import RefusedError, S3Error, StoreError
+from .base import TYPES
 
-QUESTIONS = {"s3": ("access_key", "secret_key"), "gcs": ("service_account_key",), "azure": ("sas_token",)}
+QUESTIONS = {kind: store.questions for kind, store in TYPES.items() if store.scheme}
 """The credentials to ask for, by type of store."""
+TEMPORARY_CREDENTIALS = tuple(name for store in TYPES.values() for name in store.temporary_credentials)
 CREDENTIALS = (
     *(name for names in QUESTIONS.values() for name in names),
-    "session_token",
-    "access_token",
-    "account_key",
+    *TEMPORARY_CREDENTIALS,
+    *(name for store in TYPES.values() for name in store.other_credentials),
 )
 
 

@@ -16,7 +16,7 @@ from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
 from itertools import islice
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, ClassVar
 
 from ..base.errors import InvalidResponseError, RefusedError, StoreError
 from ..base.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
@@ -30,6 +30,7 @@ from .base import (
     Listing,
     Store,
     StoredSnapshot,
+    StoreType,
     check_name,
     find_ignored_names,
     is_valid_name,
@@ -70,8 +71,13 @@ class _FileWriter:
             ) from error
 
 
-class FilesystemStore:
+class FilesystemStore(StoreType):
     """A directory. The first write creates it with mode 0700 if its parent directory exists."""
+
+    kind = "filesystem"
+    url_forms = (r"file:(?://(?:localhost)?(?=[/~.])|(?!//))(?P<path>.+)",)
+    option_specs: ClassVar = {"path": {"type": "path"}}
+    required_options = ("path",)
 
     def __init__(self, path: str, log_key: str | None = None) -> None:
         self.label = path

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from datetime import datetime
 from functools import cached_property, partial
-from typing import Any, Optional
+from typing import Any, ClassVar, Optional
 from urllib.parse import quote
 
 from ..base.errors import StoreError
@@ -19,12 +19,15 @@ from ..net.proxies import ignore_system_proxies
 from ..snapshot.names import UNKNOWN_TIME
 from .base import make_import_error
 from .objects import get_content_type
+from .options import BUCKET, KEY_ID, PREFIX, SDK_OPTIONS, SECRET, TEXT
 from .sdk import Properties, SdkStore, configure_session
 from .versions import FOLDER, Version
 
 ENDPOINT = "https://storage.googleapis.com"
 SCOPES = ["https://www.googleapis.com/auth/devstorage.full_control"]
 """Setting the retention of an object needs this scope."""
+_CONSOLE = r"(?P<console>console)\.cloud\.google\.com"
+_KEYS = {"service_account_key": SECRET, "access_token": SECRET}
 
 
 def _expires_versions(rule: Mapping[str, Any], prefix: str) -> bool:
@@ -84,6 +87,21 @@ class _Upload:
 class GcsStore(SdkStore):
     """A bucket, or a prefix in a bucket. Raises StoreError if the SDK is missing."""
 
+    kind = "gcs"
+    scheme = "gs"
+    url_forms = (
+        rf"gc?s://{BUCKET}{PREFIX}",
+        rf"https://storage\.(?:googleapis|cloud\.google)\.com/{BUCKET}{PREFIX}",
+        rf"https://{BUCKET}\.storage\.googleapis\.com{PREFIX}",
+        rf"https://{_CONSOLE}/storage/browser/(?:_details/)?{BUCKET}(?:/(?P<prefix>[^;]*))?(?:;.*)?",
+    )
+    default_server = r"https://storage\.googleapis\.com"
+    option_specs: ClassVar = {"bucket": TEXT, "kms_key_id": KEY_ID, **SDK_OPTIONS, **_KEYS}
+    required_options = ("bucket",)
+    questions = ("service_account_key",)
+    temporary_credentials = ("access_token",)
+    key_variables: ClassVar = {"GOOGLE_APPLICATION_CREDENTIALS": ""}
+    lock_feature = "object retention"
     key_option = "kms_key_id"
 
     def __init__(self, options: Mapping[str, Any]) -> None:

@@ -10,12 +10,11 @@ import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from .base import get_type
+
 Options = Mapping[str, Any]
 
-AWS_HOST = r"s3(?:[.-]dualstack)?(?:[.-](?P<region>(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d))?\.amazonaws\.(?:com\.cn|com|eu)"
-_DEFAULT_SERVERS = {"s3": f"https://{AWS_HOST}", "gcs": r"https://storage\.googleapis\.com"}
 _DEFAULT_PORTS = {"https": ":443", "http": ":80"}
-_SCHEMES = {"gcs": "gs", "azure": "az"}
 
 
 class Identity(NamedTuple):
@@ -36,7 +35,7 @@ class Identity(NamedTuple):
         """The place without its server. Stored files name a store by this text."""
         if self.kind == "filesystem":
             return self.bucket
-        scheme = _SCHEMES.get(self.kind, "s3")
+        scheme = get_type(self.kind).scheme or "s3"
         return f"{scheme}://{self.bucket}/{self.prefix}".rstrip("/")
 
 
@@ -57,7 +56,7 @@ def _normalize_server(kind: str, endpoint: str) -> str:
     scheme = scheme.lower()
     host = host.lower().removesuffix(_DEFAULT_PORTS.get(scheme, "")).removesuffix(".")
     server = f"{scheme}{separator}{host}/{path}".rstrip("/")
-    return "" if re.fullmatch(_DEFAULT_SERVERS.get(kind, ""), server) else server
+    return "" if re.fullmatch(get_type(kind).default_server, server) else server
 
 
 def has_same_server(given: Options, known: Options) -> bool:

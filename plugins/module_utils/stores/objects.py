@@ -23,6 +23,7 @@ from .base import (
     MANIFEST_SUFFIX,
     Listing,
     StoredSnapshot,
+    StoreType,
     Writer,
     check_name,
     find_ignored_names,
@@ -47,7 +48,7 @@ def group_date_folders(names: Iterable[str]) -> Iterator[str]:
         yield os.path.commonprefix([name for name in dated if name[0] == digit])  # noqa: RUF071 - not paths
 
 
-class ObjectStore(ABC):
+class ObjectStore(StoreType, ABC):
     """A prefix in a bucket or a container. A subclass adds the other methods of `Store`.
 
     A ``key`` includes the prefix. An ``action`` is the text that follows "Cannot" in an error message.
@@ -176,7 +177,7 @@ class ObjectStore(ABC):
         # This also omits a placeholder with the key of the folder itself.
         return [key[len(prefix) :] for key in keys if key > prefix + after]
 
-    def delete_empty_folder(self, folder: str) -> None:  # noqa: B027 - most services need nothing
+    def delete_empty_folder(self, folder: str) -> None:
         """Do nothing, because a folder disappears with its last object."""
 
     def read_file(self, name: str, limit: int) -> bytes:

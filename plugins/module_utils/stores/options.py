@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The options of all stores, as Ansible argument specs. Modules, the agent's configuration and the checks use them.
+"""The options that stores share, as Ansible argument specs. The class of each store declares its own.
 
 doc_fragments/store.py documents them. `parse_store` turns a store as people write it, such as a URL or a path, into
 these options. Its messages quote no value, because a URL may contain a secret.
@@ -23,68 +23,39 @@ from ..base.errors import StoreError
 from ..base.text_files import trim_pasted
 from ..base.untrusted import load_json
 from ..snapshot.names import is_snapshot_name
-from .identity import AWS_HOST, has_same_bucket, has_same_server, is_same_store
+from .base import TYPES
+from .identity import has_same_bucket, has_same_server, is_same_store
 
 TIMEOUT = 60
 """Default of the option timeout, in seconds."""
 RETRIES = 3
 
-OPTIONS: dict[str, dict[str, dict[str, Any]]] = {
-    "filesystem": {"path": {"type": "path"}},
-    "s3": {
-        "bucket": {"type": "str"},
-        "prefix": {"type": "str"},
-        "region": {"type": "str"},
-        "vault_region": {"type": "str"},
-        "endpoint_url": {"type": "str"},
-        "addressing_style": {"type": "str", "choices": ["auto", "path", "virtual"]},
-        "ca_cert": {"type": "path"},
-        "proxies": {"type": "dict", "no_log": True},
-        "agent_proxies": {"type": "dict", "no_log": True},
-        "timeout": {"type": WHOLE_SECONDS},
-        "retries": {"type": "int"},
-        "profile": {"type": "str"},
-        "access_key": {"type": "str", "no_log": False},
-        "secret_key": {"type": "str", "no_log": True},
-        "session_token": {"type": "str", "no_log": True},
-        "server_side_encryption": {"type": "str", "choices": ["aws:kms", "AES256", "none"]},
-        "kms_key_id": {"type": "str", "no_log": False},
-        "storage_class": {"type": "str"},
-        "tags": {"type": "dict"},
-        "object_lock_mode": {"type": "str", "choices": ["GOVERNANCE", "COMPLIANCE"]},
-        "object_lock_days": {"type": WHOLE_DAYS},
-        "on_missing_protection": {"type": "str", "choices": ["fail", "warn"]},
-        "checksum": {"type": "str", "choices": ["auto", "sha256", "crc32", "md5", "none"]},
-        "part_size_mib": {"type": "int"},
-    },
-}
-"""Options by type of store."""
+Specs = dict[str, dict[str, Any]]
 
-_SHARED = (
-    *("prefix", "endpoint_url", "ca_cert", "proxies", "agent_proxies", "timeout", "retries", "storage_class"),
-    *("object_lock_mode", "object_lock_days", "on_missing_protection", "part_size_mib"),
-)
-OPTIONS["gcs"] = {
-    **{name: OPTIONS["s3"][name] for name in ("bucket", "kms_key_id", *_SHARED)},
-    **{name: {"type": "str", "no_log": True} for name in ("service_account_key", "access_token")},
+TEXT: dict[str, Any] = {"type": "str"}
+KEY_ID = {**TEXT, "no_log": False}
+SECRET = {**TEXT, "no_log": True}
+CONNECTION_OPTIONS: Specs = {
+    "ca_cert": {"type": "path"},
+    **{name: {"type": "dict", "no_log": True} for name in ("proxies", "agent_proxies")},
+    "timeout": {"type": WHOLE_SECONDS},
+    "retries": {"type": "int"},
 }
-OPTIONS["azure"] = {
-    **{name: {"type": "str"} for name in ("container", "encryption_scope")},
-    **{name: OPTIONS["s3"][name] for name in _SHARED},
-    **{name: {"type": "str", "no_log": True} for name in ("account_key", "sas_token")},
+LOCK_OPTIONS: Specs = {
+    "object_lock_mode": {"type": "str", "choices": ["GOVERNANCE", "COMPLIANCE"]},
+    "object_lock_days": {"type": WHOLE_DAYS},
+    "on_missing_protection": {"type": "str", "choices": ["fail", "warn"]},
 }
-for _options in OPTIONS.values():
-    _options.update(
-        age_recipients={"type": "list", "elements": "str", "no_log": True},
-        age_identity={"type": "str", "no_log": True},
-        log_key={"type": "str", "no_log": True},
-        max_mib_per_second={"type": "int"},
-    )
-
-REQUIRED = {"filesystem": ("path",), "s3": ("bucket",), "gcs": ("bucket",), "azure": ("endpoint_url", "container")}
+SDK_OPTIONS = {"prefix": TEXT, "endpoint_url": TEXT, **CONNECTION_OPTIONS, "storage_class": TEXT, **LOCK_OPTIONS}
+SDK_OPTIONS["part_size_mib"] = {"type": "int"}
+_COMMON_OPTIONS: Specs = {
+    "age_recipients": {"type": "list", "elements": "str", "no_log": True},
+    **dict.fromkeys(("age_identity", "log_key"), SECRET),
+    "max_mib_per_second": {"type": "int"},
+}
 
 BACKUP_OPTIONS: dict[str, dict[str, Any]] = {
-    "type": {"type": "str", "choices": sorted(OPTIONS)},
+    "type": {"type": "str"},
     "required": {"type": "bool", "default": True},
     "interval_hours": {"type": HOURS},
     "retention": {
@@ -109,34 +80,7 @@ ACCOUNT_VARIABLES = ("AZURE_STORAGE_ACCOUNT_NAME", "AZURE_STORAGE_ACCOUNT", "AZU
 """The variables from which fsspec, the Azure CLI and restic read the storage account."""
 
 _URL = r"(?i)[a-z][a-z0-9+.-]*://|file:/|arn:[\w-]+:s3:::"
-_ACCOUNT = (
-    r"(?P<account>[a-z0-9]+)\.(?:blob|dfs)\.(?P<cloud>core\.(?:windows\.net|usgovcloudapi\.net|chinacloudapi\.cn))"
-)
-_BUCKET, _PREFIX = r"(?P<bucket>[\w.-]+)", r"(?:/(?P<prefix>.*))?"
-_FORMS = (
-    ("s3", rf"s3[an]?://{_BUCKET}{_PREFIX}"),
-    ("s3", rf"arn:[\w-]+:s3:::{_BUCKET}(?:/(?P<prefix>.*?)\*?)?"),
-    ("s3", rf"https://{AWS_HOST}/{_BUCKET}{_PREFIX}"),
-    ("s3", rf"https://{_BUCKET}\.{AWS_HOST}{_PREFIX}"),
-    ("s3", rf"https://(?:[\w-]+\.)*(?P<console>console)\.aws\.amazon\.com/s3/(?:buckets|object)/{_BUCKET}/?"),
-    ("gcs", rf"gc?s://{_BUCKET}{_PREFIX}"),
-    ("gcs", rf"https://storage\.(?:googleapis|cloud\.google)\.com/{_BUCKET}{_PREFIX}"),
-    ("gcs", rf"https://{_BUCKET}\.storage\.googleapis\.com{_PREFIX}"),
-    (
-        "gcs",
-        (
-            r"https://(?P<console>console)\.cloud\.google\.com/storage/browser/(?:_details/)?"
-            rf"{_BUCKET}(?:/(?P<prefix>[^;]*))?(?:;.*)?"
-        ),
-    ),
-    ("azure", rf"(?:az|azure|abfss?|wasbs?)://{_BUCKET}(?:@{_ACCOUNT})?{_PREFIX}"),
-    ("azure", rf"https://{_ACCOUNT}/{_BUCKET}{_PREFIX}"),
-    ("filesystem", r"file:(?://(?:localhost)?(?=[/~.])|(?!//))(?P<path>.+)"),
-)
-_ADVICE = (
-    "Use s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX, or a path that starts with a slash. For "
-    "another S3 server, use s3://BUCKET/PREFIX?endpoint_url=https://HOST"
-)
+BUCKET, PREFIX = r"(?P<bucket>[\w.-]+)", r"(?:/(?P<prefix>.*))?"
 _USE_OPTIONS = "Set the store to a dictionary, with the URL in url and each secret in its own option"
 _PROXY_PARAMETERS = {"proxy": "proxies", "agent_proxy": "agent_proxies"}
 
@@ -145,6 +89,11 @@ _TRIMMED = (
     "encryption_scope",
 )
 """Options that cannot begin or end with a blank or a quote. A prefix or a path can: see prefixes.py."""
+
+
+def get_options(kind: str) -> Specs:
+    """Return the argument specs of all options that a type of store uses."""
+    return {**TYPES[kind].option_specs, **_COMMON_OPTIONS}
 
 
 def parse_store(value: object, name: str = "the store", resolve: Resolve = None) -> dict[str, Any]:
@@ -253,11 +202,13 @@ def _expand(options: dict[str, Any], resolve: Resolve) -> dict[str, Any]:
                     raise ValueError(f"its {key} and its option {option} set different values for {option}. Remove one")
                 options[option] = value
     if options.pop("url", None) is not None:
-        raise ValueError(f"its url is not text. {_ADVICE}")
+        raise ValueError(f"its url is not text. {_advise()}")
     if options.get("type") is None and (options.get("path") or options.get("container")):
         options["type"] = "filesystem" if options.get("path") else "azure"
     if options.get("type") is None and options.get("bucket"):
-        raise ValueError("it has a bucket but no type. Set type to s3 or gcs, or write s3://BUCKET or gs://BUCKET")
+        kinds = [kind for kind in TYPES if "bucket" in get_options(kind)]
+        urls = " or ".join(map(_format_example, kinds))
+        raise ValueError(f"it has a bucket but no type. Set type to {' or '.join(kinds)}, or write {urls}")
     if options.get("type") == "azure" and not options.get("endpoint_url"):
         account = next(filter(None, map(os.environ.get, ACCOUNT_VARIABLES)), None)
         if not account:
@@ -289,7 +240,7 @@ def _parse_place(key: str, text: str, resolve: Resolve) -> dict[str, Any]:
     if key == "url":
         # BUCKET/PREFIX looks like a relative path. A backup must not go to a local directory by mistake.
         if not (re.match(r"[/~]|\.\.?(/|$)", text) or (text and resolve and os.path.isdir(resolve(text)))):
-            raise ValueError(f"it is not a URL, and not a directory. {_ADVICE}" if text else "it is empty")
+            raise ValueError(f"it is not a URL, and not a directory. {_advise()}" if text else "it is empty")
         return {"type": "filesystem", "path": text}
     if key == "path" or text.startswith("arn:") or not text:  # The ARN of an access point is a bucket name.
         return {key: text} if text else {}
@@ -297,23 +248,23 @@ def _parse_place(key: str, text: str, resolve: Resolve) -> dict[str, Any]:
         return {"type": "filesystem", "path": text}
     bucket, _slash, prefix = text.partition("/")
     if "@" in bucket or "?" in text or (prefix and ":" in bucket and ("@" in prefix or prefix.startswith("/"))):
-        raise ValueError(f"its {key} is not a name or a URL. {_ADVICE}")
+        raise ValueError(f"its {key} is not a name or a URL. {_advise()}")
     return {key: bucket, **({"prefix": prefix.strip("/")} if prefix.strip("/") else {})}
 
 
 def _parse_url(url: str) -> dict[str, Any]:
     address, _mark, query = url.partition("?")
-    matches = ((kind, re.fullmatch(form, address, re.IGNORECASE)) for kind, form in _FORMS)
+    matches = ((kind, re.fullmatch(form, address, re.IGNORECASE)) for kind in TYPES for form in TYPES[kind].url_forms)
     kind, parts = next(((kind, match.groupdict()) for kind, match in matches if match), ("", {}))
     if not kind:
         if "@" in address:
             raise ValueError(f"its URL has a user name or a password. {_USE_OPTIONS}")
-        raise ValueError(f"its URL has an unknown form. {_ADVICE}")
+        raise ValueError(f"its URL has an unknown form. {_advise()}")
     # As in the clouds' own tools, the name of an object is percent-encoded only in a web address.
     decode: Callable[[str], str] = unquote if re.match("(?i)https|file", address) else str
     found = {
         "type": kind,
-        "container" if kind == "azure" else "bucket": parts.get("bucket"),
+        _get_bucket_option(kind): parts.get("bucket"),
         "prefix": decode(parts.get("prefix") or "").strip("/"),
         "path": decode(parts.get("path") or ""),
         "region": parts.get("region"),
@@ -333,7 +284,7 @@ def _parse_url(url: str) -> dict[str, Any]:
 def _parse_parameter(kind: str, key: str, text: str) -> tuple[str, Any]:
     if kind == "azure" and key in ("account", "account_name"):
         key, text = "endpoint_url", _format_endpoint(text)
-    specs = {**OPTIONS[kind], **BACKUP_OPTIONS}
+    specs = {**get_options(kind), **BACKUP_OPTIONS}
     valid = [one for one, spec in specs.items() if not spec.get("no_log") and spec["type"] != "dict" and one != "type"]
     valid += [one for one, option in _PROXY_PARAMETERS.items() if option in specs]
     if key not in valid:
@@ -359,18 +310,15 @@ def _format_endpoint(account: str, cloud: str = "core.windows.net") -> str:
     return f"https://{account}.blob.{cloud}".lower()
 
 
-STORES_SPEC: dict[str, dict[str, Any]] = {
-    "stores": {
-        "type": "list",
-        "elements": "dict",
-        "required": True,
-        "aliases": ["destinations"],
-        "context": {"normalize": parse_stores},
-        "options": {
-            "url": {"type": "str"},
-            **BACKUP_OPTIONS,
-            **{name: spec for options in OPTIONS.values() for name, spec in options.items()},
-        },
-    },
-}
-"""Options of every module that writes or reads snapshots in stores."""
+def _get_bucket_option(kind: str) -> str:
+    return "container" if "container" in get_options(kind) else "bucket"
+
+
+def _format_example(kind: str) -> str:
+    return f"{TYPES[kind].scheme}://{_get_bucket_option(kind).upper()}"
+
+
+def _advise() -> str:
+    urls = ", ".join(f"{_format_example(kind)}/PREFIX" for kind in TYPES if TYPES[kind].scheme)
+    other_server = "For another S3 server, use s3://BUCKET/PREFIX?endpoint_url=https://HOST"
+    return f"Use {urls}, or a path that starts with a slash. {other_server}"

@@ -11,7 +11,7 @@ from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from datetime import datetime, timedelta, timezone
 from functools import partial
 from io import BytesIO
-from typing import Any
+from typing import Any, ClassVar
 from urllib.parse import quote, urlencode
 
 from ..base.errors import ManifestError, RefusedError, S3Error, S3RefusedError, StoreError
@@ -21,6 +21,7 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.names import LOG_FOLDER, SUFFIX, cluster_in_name
 from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_object, is_valid_name, limit_size
 from .objects import get_content_type
+from .options import BUCKET, CONNECTION_OPTIONS, KEY_ID, LOCK_OPTIONS, PREFIX, SECRET, TEXT
 from .s3_client import Bucket, quote_safely
 from .s3_encryption import DEFAULT, find_substitute, get_attributes, is_chosen, is_refusal, open_for_tests
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
@@ -29,6 +30,7 @@ from .versions import EarlierVersions, Layer, Version, VersionedStore
 
 Response = Mapping[str, Any]
 
+_HOST = r"s3(?:[.-]dualstack)?(?:[.-](?P<region>(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d))?\.amazonaws\.(?:com\.cn|com|eu)"
 _CHUNK = 1024 * 1024
 _ROUNDING = timedelta(seconds=1)
 _KEY_ADVICE = "Set kms_key_id to the ARN of a key in the bucket's account, other than Vault's seal key."
@@ -44,6 +46,36 @@ def _utc_now() -> datetime:
 
 class S3Store(VersionedStore):
     """A bucket, or a prefix in a bucket."""
+
+    kind = scheme = "s3"
+    url_forms = (
+        rf"s3[an]?://{BUCKET}{PREFIX}",
+        rf"arn:[\w-]+:s3:::{BUCKET}(?:/(?P<prefix>.*?)\*?)?",
+        rf"https://{_HOST}/{BUCKET}{PREFIX}",
+        rf"https://{BUCKET}\.{_HOST}{PREFIX}",
+        rf"https://(?:[\w-]+\.)*(?P<console>console)\.aws\.amazon\.com/s3/(?:buckets|object)/{BUCKET}/?",
+    )
+    default_server = f"https://{_HOST}"
+    option_specs: ClassVar = {
+        **dict.fromkeys(("bucket", "prefix", "region", "vault_region", "endpoint_url"), TEXT),
+        "addressing_style": {"type": "str", "choices": ["auto", "path", "virtual"]},
+        **CONNECTION_OPTIONS,
+        "profile": TEXT,
+        "access_key": KEY_ID,
+        **dict.fromkeys(("secret_key", "session_token"), SECRET),
+        "server_side_encryption": {"type": "str", "choices": ["aws:kms", "AES256", "none"]},
+        "kms_key_id": KEY_ID,
+        "storage_class": TEXT,
+        "tags": {"type": "dict"},
+        **LOCK_OPTIONS,
+        "checksum": {"type": "str", "choices": ["auto", "sha256", "crc32", "md5", "none"]},
+        "part_size_mib": {"type": "int"},
+    }
+    required_options = ("bucket",)
+    backup_only_options = ("vault_region",)
+    questions = ("access_key", "secret_key")
+    temporary_credentials = ("session_token",)
+    key_variables: ClassVar = {"AWS_ACCESS_KEY_ID": "", "AWS_PROFILE": ""}
 
     def __init__(self, options: Mapping[str, Any], client: Any = None, now: Callable[[], datetime] = _utc_now) -> None:
         """Open the store without sending a request.

@@ -42,6 +42,7 @@ class Properties(NamedTuple):
 class SdkStore(VersionedStore):
     """An object store whose abstract methods raise the exceptions of their SDK."""
 
+    needs_optional_packages = True
     key_option = ""
     """Name of the option with the customer-managed key."""
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import Any
 
+from .base import get_type
 from .credentials import CREDENTIALS, has_credentials
 from .identity import identify, is_same_store
 from .options import parse_stores
@@ -52,9 +53,9 @@ class StoreSpec(Mapping[str, Any]):
 
     @property
     def needs_optional_packages(self) -> bool:
-        """Whether the store needs the compiled packages for Google, Azure or age."""
+        """Whether the store needs compiled packages, for its SDK or for age."""
         uses_age = any(name.startswith("age_") for name in self)
-        return uses_age or self["type"] in ("gcs", "azure")
+        return uses_age or get_type(self["type"]).needs_optional_packages
 
     def find_in(self, others: Iterable[StoreSpec]) -> StoreSpec | None:
         """Return the first of the others that this store names. It may omit their endpoint_url."""

@@ -9,7 +9,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import OPTIONS, STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import TYPES
+from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import get_options
 from lab import archives
 from unit.modules.runner import Runner, for_vault
 from unit.vault.fake import URL, Answer, FakeVault, Stream, errors, node
@@ -36,7 +38,7 @@ def backup(vault: FakeVault, capsys: Capture, tmp_path: Path, stores: list[dict[
 def test_option_spec_matches_the_options_of_all_stores() -> None:
     accepted = set(STORES_SPEC["stores"]["options"])
     assert accepted - {"url", "type", "required", "retention", "interval_hours"} == {
-        name for options in OPTIONS.values() for name in options
+        name for kind in TYPES for name in get_options(kind)
     }
     for secret in ("secret_key", "session_token", "proxies"):
         assert STORES_SPEC["stores"]["options"][secret]["no_log"] is True

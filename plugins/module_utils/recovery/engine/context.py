@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, TypeVar, cast
 
 from ...base.errors import VaultConfigError, VaultError
 from ...base.redaction import Redactor, list_values, mask_values
+from ...base.secret_patterns import STORE_SECRETS
 from ...base.secret_values import clean_secret
 from ...base.text import escape_message, escape_result
 from ...report.terminal import Line
@@ -37,9 +38,9 @@ from .settings import LOGIN, PKI_TOKEN, PROMOTER, TARGET_TOKEN, Settings
 
 _Value = TypeVar("_Value")
 _SECRET_OPTIONS = (
-    *("token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", "secret_key", "session_token"),
-    *("service_account_key", "access_token", "account_key", "sas_token", "age_identity", "log_key", "proxies"),
-    "agent_proxies",
+    *("token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token"),
+    *STORE_SECRETS,
+    *("proxies", "agent_proxies"),
 )
 """Options of the login and of the stores."""
 

@@ -25,9 +25,8 @@ from ...catalog.retrieval import choose_in_stores, require_one_cluster
 from ...catalog.roll_forward import ACCEPT_VARIABLE, Goal, roll_forward
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
-from ...stores import open_store
+from ...stores import STORES_SPEC, open_store
 from ...stores.base import Store
-from ...stores.options import STORES_SPEC
 from ...vault.cluster import read_cluster
 from ..engine.context import Context
 from .escrow_choice import Opens
