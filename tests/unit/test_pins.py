@@ -45,6 +45,13 @@ def test_only_intel_macs_get_their_last_wheel_of_cryptography(system: str, is_ol
     assert str(pin.specifier).startswith("==48.") == is_older
 
 
+def test_the_controller_has_the_library_for_aws_login() -> None:
+    lock = (ROOT / "meta/controller-requirements.lock").read_text()
+    assert re.search(r"(?m)^awscrt==", lock)
+    # With this extra, pip 23.0 of Debian 12 treats botocore as not pinned.
+    assert "[crt]" not in lock
+
+
 @pytest.mark.parametrize("python", ["3.9", "3.10", "3.11", "3.14"])
 def test_lock_of_the_hosts_satisfies_the_requirements(python: str) -> None:
     versions = {}
