@@ -9,7 +9,9 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
+from ..base.command_output import hide_in_output
 from ..base.errors import NodeStartError
+from ..net.aws_mfa import refuse_mfa_prompt
 from ..node.server_seal import AWS_FILES
 
 _OWN_CREDENTIALS = ("access_key", "shared_creds_filename", "web_identity_token_file")
@@ -32,6 +34,7 @@ def resolve_profile(seal_type: str, stanza: Mapping[str, Any], environ: Mapping[
     except ImportError:
         return environ
     session = Session(profile=environ.get("AWS_PROFILE") or None)
+    refuse_mfa_prompt(session)
     session.set_config_variable("config_file", files["AWS_CONFIG_FILE"])
     session.set_config_variable("credentials_file", files["AWS_SHARED_CREDENTIALS_FILE"])
     try:
@@ -42,10 +45,12 @@ def resolve_profile(seal_type: str, stanza: Mapping[str, Any], environ: Mapping[
             return environ
         keys, region = credentials.get_frozen_credentials(), session.get_scoped_config().get("region")
     except (BotoCoreError, ClientError, OSError, ValueError) as error:
+        # The error quotes the output of a credential_process.
+        reason = hide_in_output(str(error)).rstrip(".")
         raise NodeStartError(
-            f"Cannot get the credentials of the AWS profile {session.profile or 'default'}: {error}. Nothing was "
+            f"Cannot get the credentials of the AWS profile {session.profile or 'default'}: {reason}. Nothing was "
             "started. Check the profile with `aws sts get-caller-identity`."
-        ) from error
+        ) from None
     resolved = {"AWS_DEFAULT_REGION": region, **environ, "AWS_ACCESS_KEY_ID": keys.access_key}
     resolved.update(AWS_SECRET_ACCESS_KEY=keys.secret_key, AWS_SESSION_TOKEN=keys.token)
     return {name: value for name, value in resolved.items() if value and name not in _PROFILE_VARIABLES}

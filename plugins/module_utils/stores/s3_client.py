@@ -20,6 +20,7 @@ from ..base.redaction import Redactor
 from ..base.text import escape_line
 from ..base.times import parse_datetime
 from ..base.untrusted import DataError, estimate_memory, join_chunks, limit_chunks
+from ..net.aws_mfa import refuse_mfa_prompt
 from ..net.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
 from ..net.proxies import ignore_system_proxies
 from ..net.tls import adapt_manager, explain_certificate_error, find_system_trust_store, prepare_ca_file
@@ -70,6 +71,7 @@ _CREDENTIAL_ERRORS = {
     "InvalidToken",
     "TokenRefreshRequired",
 }
+_CREDENTIAL_REQUESTS = ("AssumeRole", "GetRoleCredentials", "CreateOAuth2Token")
 _KMS_KEY_ERRORS = {"KMS.DisabledException", "KMS.NotFoundException", "KMS.KMSInvalidStateException"}
 _THROTTLING_ERRORS = {"SlowDown", "Throttling", "RequestLimitExceeded", "TooManyRequests", "KMS.ThrottlingException"}
 
@@ -146,6 +148,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int, *, signs
     ignore_system_proxies()
     try:
         session = Session(profile=options.get("profile"), session_vars=_get_session_variables(options))
+        refuse_mfa_prompt(session, options.get("region"))
         session.register_component("data_loader", _get_loader())
         session.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=timestamp)
         if options.get("proxies"):
@@ -497,6 +500,8 @@ class Bucket:
                 return InvalidObjectError(
                     f"{start} returned headers that cannot be parsed ({cause}). Remove the object's metadata."
                 )
+            if type(error).__name__.startswith(("CredentialRetrieval", "Login")):
+                return StoreError(f"{start} got no credentials. {reason}.")
             advice = _get_no_response_advice(error, self.options)
             return StoreError(f"{start} got no response: {reason}. {advice}".rstrip())
         response, meta = error.response.get("Error", {}), error.response.get("ResponseMetadata", {})
@@ -504,7 +509,7 @@ class Bucket:
         code = "NoSuchBucket" if (operation, code) == ("head_bucket", "404") else _HEAD_CODES.get(code, code)
         tries = f" (tried {meta['RetryAttempts'] + 1} times)" if meta.get("RetryAttempts") else ""
         reason = quote_safely(self.options, response.get("Message") or "no reason given").rstrip(".")
-        if (request := getattr(error, "operation_name", "")).startswith(("AssumeRole", "GetRoleCredentials")):
+        if (request := getattr(error, "operation_name", "")).startswith(_CREDENTIAL_REQUESTS):
             return StoreError(f"{start} got no credentials. {request} failed with {status}: {reason}.")
         advice = _get_advice(operation, code, status, reason)
         kind = S3RefusedError if code in ("AccessDenied", "InvalidObjectState") else S3Error

@@ -18,6 +18,7 @@ from ..base.input_files import open_input
 from ..base.redaction import Redactor
 from ..base.secret_values import clean_secret, clean_secrets
 from ..net.addresses import get_aws_domain
+from ..net.aws_mfa import refuse_mfa_prompt
 from ..net.proxies import ignore_system_proxies
 from .client import VaultClient, check_token, encode_path
 from .connection import Connection
@@ -110,12 +111,15 @@ def _find_aws_credentials(profile: Optional[str]) -> tuple[str, str, Optional[st
             "aws_secret_key."
         ) from error
     from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
+    from botocore.session import Session  # noqa: PLC0415
 
     from ..base.command_output import hide_in_output  # noqa: PLC0415
 
     ignore_system_proxies()
     try:
-        credentials = boto3.session.Session(profile_name=profile).get_credentials()
+        core = Session(profile=profile)
+        refuse_mfa_prompt(core)
+        credentials = boto3.session.Session(botocore_session=core).get_credentials()
         frozen = credentials and credentials.get_frozen_credentials()
     except (BotoCoreError, ClientError) as error:
         # The error quotes the output of a credential_process.
