@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import shutil
+import time
 from collections.abc import Callable, Mapping, Sequence
 
 from ..base.errors import ServiceError
@@ -18,20 +19,43 @@ _MANAGERS = {
     "zypper": ("--non-interactive", "install"),
 }
 # After each installation, Ubuntu's needrestart would restart a Vault whose program or libraries have been replaced.
-_ENVIRONMENT = {"DEBIAN_FRONTEND": "noninteractive", "NEEDRESTART_SUSPEND": "1"}
+_ENVIRONMENT = {"DEBIAN_FRONTEND": "noninteractive", "NEEDRESTART_SUSPEND": "1", "LC_ALL": "C"}
+_LOCK_SECONDS = 300
+"""A new Ubuntu host holds apt's locks for minutes, while it installs its updates."""
 
 
-def install_package(name: str, run: Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]) -> None:
+def install_package(
+    name: str,
+    run: Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]],
+    clock: Callable[[], float] = time.monotonic,
+    sleep: Callable[[float], None] = time.sleep,
+) -> None:
     """Install a package. Raises ServiceError."""
     manager = next(filter(shutil.which, _MANAGERS), None)
     if manager is None:
         raise ServiceError(f"Cannot install {name}: the host has none of {', '.join(_MANAGERS)}. Install it yourself.")
+    deadline = clock() + _LOCK_SECONDS
+
+    def run_when_unlocked(command: Sequence[str]) -> tuple[int, str, str]:
+        # DPkg::Lock::Timeout would not cover the locks of apt's lists and downloads.
+        while True:
+            status, out, error = run(command, _ENVIRONMENT)
+            is_locked = status != 0 and "Could not get lock" in error
+            if not is_locked:
+                return status, out, error
+            if clock() >= deadline:
+                raise ServiceError(
+                    f"Cannot install {name} with {manager}: a lock is still held after {_LOCK_SECONDS} seconds "
+                    f"({shorten_output(error)}). Nothing was installed. Run this again when that process ends."
+                )
+            sleep(2)
+
     command = [manager, *_MANAGERS[manager], name]
-    status, out, error = run(command, _ENVIRONMENT)
+    status, out, error = run_when_unlocked(command)
     if status and manager == "apt-get":
         # Unlike the others, apt does not refresh missing or outdated lists.
-        run([manager, "update"], _ENVIRONMENT)
-        status, out, error = run(command, _ENVIRONMENT)
+        run_when_unlocked([manager, "update"])
+        status, out, error = run_when_unlocked(command)
     if status:
         reason = shorten_output(error or out).rstrip(".")
         raise ServiceError(f"Cannot install {name} with {manager}: {reason}. Install it, and run this again.")
