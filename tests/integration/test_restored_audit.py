@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import ExitStack
 
 import pytest
@@ -19,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandb
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
 from lab.binaries import vault_binary
 from lab.debian import install_programs
-from lab.restored import restore
+from lab.restored import deny_capabilities, restore
 
 NAME = "store/vault-20260101T000000Z.snap"
 TCP = {"address": "127.0.0.1:9090"}
@@ -77,6 +78,14 @@ def read_devices(directory, shares):
 def test_the_node_serves_requests_without_a_manifest(tmp_path, kind, options):
     shares = take_snapshot(tmp_path, kind, options)
     assert read_devices(tmp_path, shares)["only/"]["type"] == kind
+
+
+@pytest.mark.extra
+@pytest.mark.both_products
+def test_the_node_writes_its_audit_file_with_a_simulated_apparmor_profile(tmp_path, monkeypatch):
+    shares = take_snapshot(tmp_path, *RARE["file"])
+    monkeypatch.setenv("PATH", f"{deny_capabilities(tmp_path)}:{os.environ['PATH']}")
+    assert read_devices(tmp_path, shares)["only/"]["type"] == "file"
 
 
 @pytest.mark.extra

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import textwrap
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -66,3 +67,15 @@ def restore(store: Path, **options: Any) -> Iterator[VaultClient]:
         snapshot = download([open_store({"type": "filesystem", "path": str(store)})], NEWEST, directory)
         with restored_node(node, snapshot, os.environ) as restored:
             yield restored.client
+
+
+def deny_capabilities(directory: Path) -> Path:
+    """Return a directory for PATH that **simulates** the AppArmor profile bwrap-userns-restrict.
+
+    Its bwrap is the real one, whose children get no capability.
+    """
+    wrapper = directory / "restricted/bwrap"
+    wrapper.parent.mkdir()
+    wrapper.write_text(f'#!/bin/bash\nexec {shutil.which("bwrap")} "${{@/#--cap-add/--cap-drop}}"\n')
+    wrapper.chmod(0o755)
+    return wrapper.parent

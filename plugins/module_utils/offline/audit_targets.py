@@ -14,7 +14,9 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 FILE = "file"
-_AUDIT_ERROR = re.compile(r"(?m)^\S+ \[ERROR\] (?:audit:|core: failed to (?:audit|create audit)).*(?:\n[ \t].*)*")
+_AUDIT_ERROR = re.compile(
+    r"(?m)^\S+ \[ERROR\] (?:audit:|core: failed to (?:audit|create audit)|core: sanity check failed).*(?:\n[ \t].*)*"
+)
 _SOCKET = re.compile(r"dial ((?:tcp|udp|unix)\w*) (.+?): (?:connect|socket): ")
 _HOST = re.compile(r"dial (\w+): lookup ([\w.-]+)")
 _FILE = re.compile(r'unable to open \\*"(.+?)\\*" for writing')

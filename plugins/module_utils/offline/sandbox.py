@@ -12,6 +12,7 @@ from __future__ import annotations
 import os
 import shutil
 import socket
+import stat
 import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -21,12 +22,13 @@ from urllib.parse import urlsplit
 
 from ..base.errors import RestoredNodeError
 from ..base.memory_files import write_to_memory
-from ..base.paths import make_directory, open_file, open_private_directory
+from ..base.paths import make_directory, open_file, open_private_directory, set_up_directory
 from ..base.text import shorten_output
 from ..vault.configuration import Configuration
 from ..vault.seal import Seal
 from .audit_targets import FILE, Target
 from .network import NO_NAMESPACES, Address, Network, drain, serve
+from .sandbox_copies import Copies, is_closed
 
 SYSTEM_PATHS = (
     "/usr",
@@ -39,6 +41,8 @@ SYSTEM_PATHS = (
 )
 NO_BUBBLEWRAP = "the package bubblewrap is not installed"
 _APPARMOR_SWITCH = Path("/proc/sys/kernel/apparmor_restrict_unprivileged_userns")
+# Vault creates the directories of an audit log with the mode of the file, which lacks the search bit.
+_CAPABILITIES = ("--cap-drop", "ALL", "--cap-add", "CAP_DAC_OVERRIDE")
 _MAX_SINKS = 32
 _UNIX_KINDS = {"unix": socket.SOCK_STREAM, "unixgram": socket.SOCK_DGRAM, "unixpacket": socket.SOCK_SEQPACKET}
 _DEVICES = Path("/dev")
@@ -86,13 +90,17 @@ def _describe_apparmor() -> str:
 
 
 def list_needed_paths(seal: Seal, extra_config: str) -> list[str]:
-    """Return the paths of this host that a seal and the rest of a configuration name, and that a sandbox lacks."""
+    """Return the paths of this host that a seal and the rest of a configuration name."""
     config = Configuration.parse(extra_config)
     named = [*seal.list_files(), *(config.get_text(name) for name in ("plugin_directory", "license_path"))]
     system = tuple(f"{path}/" for path in SYSTEM_PATHS)
     # A link in a directory of the system is already there, but its target may not be.
     paths = [os.path.realpath(path) if path.startswith(system) else path for path in named if os.path.isabs(path)]
-    return [path for path in dict.fromkeys(paths) if os.path.exists(path) and not path.startswith(system)]
+    return [path for path in dict.fromkeys(paths) if os.path.exists(path)]
+
+
+def _is_of_system(path: Path) -> bool:
+    return any(Path(top) in path.parents for top in SYSTEM_PATHS) and os.path.realpath(path) == str(path)
 
 
 def _is_listable(path: Path) -> bool:
@@ -131,6 +139,7 @@ class Sandbox:
         self._stack, self._directory = stack, directory
         self._network = Network(stack)
         self._read_only = list(filter(_is_listable, map(Path, (*SYSTEM_PATHS, *read_only_paths))))
+        self._needed = sorted(set(map(Path, read_only_paths)))
         self._targets: set[Target] = set()
         self._substitutes: dict[Path, Path] = {}
         self.create_socket = self._network.create_socket
@@ -142,7 +151,8 @@ class Sandbox:
         self._listen(root / "dev/log", socket.SOCK_DGRAM)
         self._mounts = ["--bind", str(root), "/", "--proc", "/proc", "--dev", "/dev"]
         self._mounts += [word for path in ("/dev/shm", "/dev/log") for word in ("--bind", f"{root}{path}", path)]  # noqa: S108
-        for option, paths in (("--ro-bind-try", SYSTEM_PATHS), ("--ro-bind", read_only_paths)):
+        further = [path for path in read_only_paths if not _is_of_system(Path(path))]
+        for option, paths in (("--ro-bind-try", SYSTEM_PATHS), ("--ro-bind", further)):
             self._mounts += [word for path in paths for word in (option, path, path)]
 
     def discard_audit_logs(self, devices: Sequence[Mapping[str, str]]) -> None:
@@ -182,7 +192,16 @@ class Sandbox:
                 os.close(open_file(file, os.O_WRONLY | os.O_CREAT))
         else:
             # The server creates the file, but not the directory to which a link leads.
+            self._make_searchable(path.parents)
             make_directory(self._get_own(path.parent))
+
+    def _make_searchable(self, parents: Sequence[Path]) -> None:
+        """Without its capability, the server cannot enter a directory that it has created for an audit log."""
+        for parent in reversed(parents):
+            own = self._get_own(parent)
+            if own.is_dir() and not own.stat().st_mode & stat.S_IXUSR:
+                set_up_directory(own, 0o700)
+                self.needs_restart = True
 
     def _provide_unix(self, address: str, kind: int) -> None:
         path = self._locate(address)
@@ -248,22 +267,54 @@ class Sandbox:
             file.writelines(f"{address} {name}\n" for name, address in self._network.hosts.items())
         return str(path)
 
+    def _is_capability_denied(self) -> bool:
+        """Try to read a file without permissions, as the server would."""
+        trial = self._directory / "unreadable"
+        os.close(open_file(trial, os.O_WRONLY | os.O_CREAT, 0))
+        command = [*self._network.enter, "bwrap", *_CAPABILITIES, "--ro-bind", "/", "/", "cat", str(trial.absolute())]
+        # pylint: disable-next=ansible-bad-function
+        return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False).returncode != 0
+
+    def _copy_closed_paths(self, binary: str) -> Copies:
+        """Raises OSError."""
+        copies = Copies(self._stack)
+        paths = [path for path in self._needed if not set(path.parents) & set(self._needed)]
+        parents = {parent for path in paths for parent in path.parents}
+        # bwrap creates all other parents, with mode 0755.
+        covered = {parent for parent in parents if _is_of_system(parent) and is_closed(parent)}
+        for parent in sorted(covered):
+            copies.mounts += ["--tmpfs", str(parent)]
+        for path in paths:
+            copies.add(path.resolve(), path, is_mounted=covered.isdisjoint(path.parents))
+        copies.add(Path(binary), Path("/.server"), is_mounted=True)
+        return copies
+
+    def _provide_copies(self, binary: str) -> Copies:
+        try:
+            needs_copies = os.geteuid() == 0 and self._is_capability_denied()
+            return self._copy_closed_paths(binary) if needs_copies else Copies(self._stack)
+        except OSError as error:
+            raise RestoredNodeError(
+                f"Cannot copy the server's files into the sandbox: {error}. The server was not started. Correct or "
+                "remove that path."
+            ) from error
+
     def build_command(self, binary: str, configs: Mapping[str, bytes]) -> tuple[list[str], list[int]]:
         """Return the command that starts the server, and the descriptors that it needs, for one start."""
         self.needs_restart = False
+        copies = self._provide_copies(binary)
         files = {f"/.config/{name}": text for name, text in configs.items()}
         handles = {path: write_to_memory(self._stack, content) for path, content in files.items()}
         return [
             *self._network.enter,
             *("bwrap", "--unshare-pid", "--unshare-ipc", "--unshare-uts", "--die-with-parent", "--new-session"),
-            # Vault creates the directories of an audit log with the mode of the file, which lacks the search bit.
-            *("--cap-drop", "ALL", "--cap-add", "CAP_DAC_OVERRIDE", "--chdir", self.home, *self._mounts),
+            *(*_CAPABILITIES, "--chdir", self.home, *self._mounts),
             *("--ro-bind", self._write_hosts(), "/etc/hosts", *self._iter_substitute_mounts()),
             # The configuration can contain the seal key, so it is only in memory.
-            *("--tmpfs", "/.config", "--ro-bind", binary, "/.server"),
+            *("--tmpfs", "/.config", "--ro-bind", binary, "/.server", *copies.mounts),
             *(word for path, handle in handles.items() for word in ("--ro-bind-data", str(handle), path)),
             *("/.server", "server", *(f"-config=/.config/{name}" for name in configs)),
-        ], list(handles.values())
+        ], [*handles.values(), *copies.handles]
 
 
 class NoSandbox:
