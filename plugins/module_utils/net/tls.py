@@ -17,7 +17,7 @@ from contextlib import ExitStack, suppress
 from functools import cache, partial
 from typing import IO, Any
 
-from ..base.errors import ConfigError
+from ..base.errors import ConfigError, CustodesError
 from ..base.files import read_regular
 from ..base.text_files import decode_certificates, select_certificates
 from ..base.untrusted import MAX_BYTES
@@ -32,7 +32,14 @@ _SYSTEM_BUNDLES = (
 """The bundles of RHEL, Debian and SUSE."""
 _MEMORY_FILES = ExitStack()
 """They stay open until the process ends, because each new connection reads them."""
+_ALTERNATIVE_NAMES = b"\x06\x03\x55\x1d\x11"
+"""The OID of subjectAltName in DER. Source: RFC 5280."""
+_NO_NAMES = "no subject alternative name"
 _EXPLANATIONS = {
+    (_NO_NAMES,): (
+        f"the server's certificate has {_NO_NAMES}, so it is valid for no address. Give the server a certificate that "
+        "lists its host name or IP address."
+    ),
     ("has expired",): "the server's certificate has expired. Renew it.",
     ("not yet valid",): "the server's certificate is not valid yet. Compare the clocks of both hosts.",
     ("mismatch", "doesn't match", "not valid for"): (
@@ -192,12 +199,39 @@ def adapt_manager(manager: Any, further: Sequence[str] = ()) -> Any:
             context.load_default_certs()
         _add_trust(context, filter(None, (connection.ca_cert_dir, *further)))
         connection.ssl_context = _apply_rules(context)
-        pool.ConnectionCls.connect(connection)
+        try:
+            pool.ConnectionCls.connect(connection)
+        except ssl.SSLCertVerificationError as error:
+            if _lacks_names(connection):
+                error.strerror = f"{error.strerror}: {_NO_NAMES}"
+            raise
 
     connection_class = type("HTTPSConnection", (pool.ConnectionCls,), {"connect": connect})
     adapted = type(pool.__name__, (pool,), {"ConnectionCls": connection_class})
     manager.pool_classes_by_scheme = {**manager.pool_classes_by_scheme, "https": adapted}
     return manager
+
+
+def _lacks_names(connection: Any) -> bool:
+    """Return True if the server's certificate certainly has no subject alternative name.
+
+    Python does not show a rejected certificate, so this makes a second handshake, which sends no request.
+    """
+    from urllib3.exceptions import HTTPError  # noqa: PLC0415 - only the libraries need it
+
+    if connection.proxy:
+        return False
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    name = connection.server_hostname or connection.host
+    try:
+        plain = connection._new_conn()  # noqa: SLF001 - it knows the tunnel or the jump host
+        with plain, context.wrap_socket(plain, server_hostname=name) as secured:
+            certificate = secured.getpeercert(binary_form=True)
+    except (OSError, HTTPError, CustodesError):
+        return False
+    return certificate is not None and _ALTERNATIVE_NAMES not in certificate
 
 
 def _add_trust(context: ssl.SSLContext, paths: Iterable[str]) -> None:

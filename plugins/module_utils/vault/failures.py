@@ -130,7 +130,7 @@ def from_exception(
 
     if "CERTIFICATE_VERIFY_FAILED" in texts or "certificate verify failed" in texts:
         explanation = explain_certificate_error(texts, "ca_cert (or VAULT_CACERT, or a playbook's *_ca_cert variable)")
-        if "mismatch" in texts or "doesn't match" in texts:
+        if explanation and "another host name" in explanation:
             explanation = f"{explanation} Or set tls_server_name (or VAULT_TLS_SERVER_NAME) to such a name."
         return VaultConfigError(f"{label}: {explanation or _get_root_cause(causes)}"), True
     if any(mark in texts for mark in ("invalid path:", "NO_CERTIFICATE_OR_CRL")):

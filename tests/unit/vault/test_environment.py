@@ -146,6 +146,18 @@ def test_tls_stays_verified_and_the_error_names_unused_variables(listener, shell
         look_up()
 
 
+@pytest.mark.parametrize(
+    "variables", [{}, {"VAULT_CACERT": "other.pem"}, {"VAULT_CACERT": "other.pem", "VAULT_TLS_SERVER_NAME": "other"}]
+)
+def test_a_certificate_with_only_a_common_name_must_be_replaced(listener, shell, variables):
+    """HashiCorp's package generates such a certificate."""
+    listener.load_cert_chain("other.pem", "other.key")
+    shell.update(variables)
+    with pytest.raises(VaultError, match="no subject alternative name") as caught:
+        look_up()
+    assert not [option for option in ("ca_cert", "tls_server_name") if option in str(caught.value)]
+
+
 def test_each_client_accepts_a_plain_intermediate_with_the_simulated_default_of_python_3_13(
     listener, shell, monkeypatch
 ):
