@@ -102,7 +102,8 @@ def new_site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     shared = directory / "shared"
     shared.mkdir()
     mounts = {vault_binary(): "/srv/vault", agent_venv(): "/srv/venv.tar", shared: "/srv/lab"}
-    with Hosts(directory / "hosts", ["vault-1"], mounts) as hosts:
+    # The service that archives the Raft log needs this capability.
+    with Hosts(directory / "hosts", ["vault-1"], mounts, ["--cap-add=DAC_READ_SEARCH"]) as hosts:
         host = hosts.host("vault-1")
         authority = Authority(directory / "pki")
         cert_file, key_file = authority.issue("vault-1", ["vault-1", host.address])
@@ -427,3 +428,49 @@ def test_replaces_the_units_of_an_earlier_release(site: Site) -> None:
     assert site.run("find", "/etc/systemd", "/var/lib/systemd", "-name", "*vault-snapshot*") == ""
     assert site.show(SERVICE, "Nice") == "15", "the override is lost"
     assert site.show("custodes-snapshot.timer", "ActiveState") == "active"
+
+
+SIMULATE_EXPORTER = """
+useradd --system node-exp
+install -d -o node-exp -g node-exp -m 0755 /var/lib/node_exporter
+cp /bin/sh /usr/local/bin/node_exporter
+systemd-run --uid=node-exp -p Type=exec node_exporter -c 'sleep 900; exit' \\
+  --collector.textfile.directory=/var/lib/node_exporter
+"""
+REPLACE_RESOLVER = """
+cp /etc/resolv.conf /etc/resolv.new
+echo '# replaced' >> /etc/resolv.new
+mv /etc/resolv.new /etc/resolv.conf
+"""
+
+
+def test_the_log_service_archives_with_a_narrow_view_of_etc(new_site: Site, packages: dict[str, str]) -> None:
+    """SELinux does not run here, and the exporter is simulated. A unit test compares the mounts with the policy."""
+    site, service = new_site, "custodes-raft-log.service"
+
+    def run_inside(*command: str) -> str:
+        return site.run("nsenter", "--mount", f"--target={site.show(service, 'MainPID')}", *command)
+
+    site.run("tar", "-C", "/", "-xf", "/srv/venv.tar")
+    site.run("sh", "-ec", SIMULATE_EXPORTER)
+    # Podman mounts this file, so nothing could replace it.
+    site.run("sh", "-ec", "cp /etc/resolv.conf /run/resolv; umount /etc/resolv.conf; cp /run/resolv /etc/resolv.conf")
+    store = {"type": "filesystem", "path": "/var/backups/with-log", "log_key": "5c" * 32}
+    finished = site.converge(vault_rpo="10s", vault_snapshot_destinations=[store], **packages)
+    assert finished.rc == 0, finished.output
+    assert json.loads(site.run("custodes", "raft-log", "--prove"))["ok"]
+    assert site.run("find", f"{store['path']}/log", "-type", "f")
+    for name in ("vault_snapshot.prom", "vault_snapshot.log.prom"):
+        assert "vault_snapshot_" in site.run("runuser", "-u", "node-exp", "cat", f"/var/lib/node_exporter/{name}")
+
+    assert set(run_inside("ls", "/etc").split()).isdisjoint({"shadow", "shadow-", "gshadow", "gshadow-", "ssh"})
+    assert run_inside("ls", "/etc/custodes/credentials", "/etc/ssl/private").split()[2:] == []
+    assert run_inside("getent", "hosts", "vault-1")
+    assert run_inside("getent", "passwd", "custodes-snapshot")
+    assert int(run_inside("python3", "-c", "import ssl; print(len(ssl.create_default_context().get_ca_certs()))"))
+
+    before = site.show(service, "InvocationID")
+    site.run("sh", "-ec", REPLACE_RESOLVER)
+    wait_for("the service has restarted", lambda: site.show(service, "InvocationID") != before)
+    wait_for("the service runs", lambda: site.show(service, "ActiveState") == "active")
+    assert "# replaced" in run_inside("cat", "/etc/resolv.conf")

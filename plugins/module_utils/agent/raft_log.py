@@ -6,10 +6,12 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
 import time
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, TextIO
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError, FileError
 from ..base.text import escape_line
@@ -62,11 +64,33 @@ class RaftLog:
             signals: list[int] = []
             for number in (signal.SIGTERM, signal.SIGINT):
                 signal.signal(number, lambda received, _frame: signals.append(received))
+            is_outdated = watch_mounts(config)
             with locked(mailbox.directory, "run of the log archive"):
-                Service(node.options, node, mailbox, report).run(lambda: bool(signals))
+                Service(node.options, node, mailbox, report).run(lambda: bool(signals) or is_outdated())
+            if not signals:
+                report("The host has replaced a file that this service reads. systemd restarts the service.")
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}") from error
         return OK
+
+
+def watch_mounts(config: Mapping[str, Any]) -> Callable[[], bool]:
+    """Return a test of whether the service needs a restart to see the host's present files.
+
+    The unit mounts single files of /etc. If the host replaces one, the mount keeps the deleted file.
+    """
+    from .service_files import find_paths  # noqa: PLC0415
+
+    paths = ["/etc/hosts", "/etc/resolv.conf"]
+    paths += [path for option, path in find_paths(config) if option != "path"]
+    watched = [path for path in paths if not _is_deleted(path)]
+    return lambda: any(map(_is_deleted, watched))
+
+
+def _is_deleted(path: str) -> bool:
+    with suppress(OSError):
+        return os.stat(path).st_nlink == 0
+    return False
 
 
 def _prove(mailbox: Mailbox, out: TextIO) -> int:

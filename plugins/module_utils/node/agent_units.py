@@ -30,12 +30,18 @@ _HARDENING = (
     *("SystemCallFilter=@system-service", "SystemCallFilter=~@privileged @resources"),
 )
 _EMPTIED = ("/media", "/mnt", "/opt", "/srv", "/var")
-_OF_THE_AGENT = ("/opt/custodes", "/var/lib/ca-certificates", "/var/run/netconfig", "/var/run/NetworkManager")
-"""Its packages, and the targets of links to the system's CAs and to resolv.conf."""
+_OF_THE_AGENT = ("/opt/custodes", "/var/lib/ca-certificates")
+"""Its packages, and the target of SUSE's links to the system's CAs."""
+_SHOWN_IN_ETC = (
+    *("custodes", "passwd", "group", "localtime", "os-release", "alternatives", "ld.so.cache"),
+    *("nsswitch.conf", "hosts", "resolv.conf", "host.conf", "gai.conf", "services"),
+    *("ssl", "pki/tls", "pki/ca-trust", "ca-certificates", "crypto-policies", "system-fips"),
+)
+"""The rest of /etc is absent. InaccessiblePaths cannot hide the password hashes and the keytab, because SELinux does
+not let systemd mount on them. Source: files_mounton_non_security in init.te of fedora-selinux/selinux-policy."""
 _PRIVATE = (
     *("/boot", "/run/secrets", "/run/log", "/opt/vault/tls", "/opt/openbao/tls", "/etc/custodes/credentials"),
-    *(f"/etc/{name}" for name in ("shadow", "shadow-", "gshadow", "gshadow-", "krb5.keytab", "ssh", "credstore")),
-    *(f"/etc/{name}" for name in ("ssl/private", "pki/tls/private", "letsencrypt", "vault.d", "openbao")),
+    *("/etc/ssl/private", "/etc/pki/tls/private"),
 )
 _RAFT_LOG_LIMITS = (
     *("CPUQuota=50%", "CPUWeight=20", "Nice=10", "MemoryMax=1G", "MemorySwapMax=0", "OOMScoreAdjust=500"),
@@ -113,6 +119,7 @@ class SnapshotUnits:
         parents = {os.path.dirname(path) for path in needed}
         emptied = [top for top in _EMPTIED if top not in (*parents, *writable)]
         visible = {path for path in (*parents, *_OF_THE_AGENT) if any(_contains(top, [path]) for top in emptied)}
+        visible.update(_list_shown_in_etc(needed))
         used = [*needed, *writable, self.config_file, AGENT, *_OF_THE_AGENT]
         hidden = {path for path in (*_PRIVATE, *private) if not _contains(path, used)}
         service = _format(
@@ -127,7 +134,7 @@ class SnapshotUnits:
             "CapabilityBoundingSet=CAP_DAC_READ_SEARCH",
             "AmbientCapabilities=CAP_DAC_READ_SEARCH",
             "ProtectSystem=strict",
-            *(f"TemporaryFileSystem={top}:ro" for top in emptied),
+            *(f"TemporaryFileSystem={top}:ro" for top in ("/etc", *emptied)),
             *(f"BindReadOnlyPaths={_quote_optional(path)}" for path in sorted(visible.difference(writable))),
             *(f"BindPaths={_quote_optional(path)}" for path in (*writable, self._metrics_mount) if path),
             *(f"InaccessiblePaths={_quote_optional(path)}" for path in sorted(hidden)),
@@ -238,6 +245,12 @@ class RestoreTestUnits:
             ),
             "custodes-restored-cleanup.timer": _format_timer(cleanup, "OnCalendar=*:20"),
         }
+
+
+def _list_shown_in_etc(needed: Sequence[str]) -> list[str]:
+    """A needed file brings its whole entry of /etc, because it may be a link to a neighbor, as with certbot."""
+    names = [PurePath(path).parts[2] for path in needed if PurePath("/etc") in PurePath(path).parents]
+    return [f"/etc/{name}" for name in (*_SHOWN_IN_ETC, *names)]
 
 
 def _contains(directory: str, paths: Sequence[str]) -> bool:

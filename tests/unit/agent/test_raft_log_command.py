@@ -64,6 +64,19 @@ def test_a_service_that_starts_during_a_backup_knows_the_time_of_its_snapshot(ho
     assert raft_log_node.OwnNode(host.config, {}).read_snapshot().stored_by == 1798907940.5
 
 
+def test_the_service_notices_a_file_that_the_host_has_replaced(tmp_path):
+    """An open descriptor simulates the mount, which also keeps the previous file."""
+    path = tmp_path / "token"
+    path.touch()
+    with path.open() as mounted:
+        config = {"vault": {"token_file": f"/proc/self/fd/{mounted.fileno()}", "ca_cert": str(tmp_path / "missing")}}
+        is_outdated = raft_log.watch_mounts(config)
+        assert not is_outdated()
+        path.unlink()
+        assert is_outdated()
+        assert not raft_log.watch_mounts(config)(), "a restart that does not help must not repeat"
+
+
 def test_a_proof_fails_without_the_service(host, monkeypatch):
     monkeypatch.setattr(raft_log, "START_SECONDS", 0)
     code, out = host.run("raft-log", "--prove")

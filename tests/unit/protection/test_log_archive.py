@@ -4,7 +4,9 @@
 """Test how an objective of seconds reaches the hosts. The facts and systemd are simulated."""
 
 import json
+import re
 from datetime import UTC, datetime
+from pathlib import PurePath
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deployment import Deployment
@@ -137,6 +139,21 @@ def test_the_unit_hides_the_secrets_of_the_server_but_not_its_data():
     lines = set(protect(host)["units"][SERVICE].splitlines())
     assert {'BindReadOnlyPaths="-/opt/vault"', 'InaccessiblePaths="-/opt/vault/seal.key"'} <= lines
     assert lines.isdisjoint({'InaccessiblePaths="-/opt/vault"', 'InaccessiblePaths="-/etc"'})
+
+
+@pytest.mark.parametrize(
+    ("ca_cert", "shown"), [("/etc/ca.pem", "/etc/ca.pem"), ("/etc/letsencrypt/live/a/chain.pem", "/etc/letsencrypt")]
+)
+def test_the_unit_hides_the_password_hashes_without_a_mount_that_selinux_denies(ca_cert, shown):
+    """SELinux is simulated by the paths of shadow_t and krb5_keytab_t, from selinux-policy's branch c9s."""
+    vault = {"url": "https://a:8200", "auth_method": "aws_iam", "role_id": "r", "ca_cert": ca_cert}
+    unit = protect(make_host(variables={"vault_snapshot_vault": vault}))["units"][SERVICE]
+    denied = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/gshadow-", "/etc/krb5.keytab"]
+    denied.append("/etc/security/opasswd")
+    bound = re.findall(r'(?m)^Bind\w*Paths="-(.*)"$', unit)
+    assert "\nTemporaryFileSystem=/etc:ro\n" in unit
+    assert shown in bound
+    assert not [path for path in denied if path in unit or any(map(PurePath(path).is_relative_to, bound))]
 
 
 @pytest.mark.parametrize(("step", "stays"), [("roll_back", True), ("roll_back", False), ("remove", False)])
