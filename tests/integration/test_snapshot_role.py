@@ -445,7 +445,7 @@ mv /etc/resolv.new /etc/resolv.conf
 
 
 def test_the_log_service_archives_with_a_narrow_view_of_etc(new_site: Site, packages: dict[str, str]) -> None:
-    """SELinux does not run here, and the exporter is simulated. A unit test compares the mounts with the policy."""
+    """The exporter and the presence of SELinux are simulated. A unit test compares the mounts with the policy."""
     site, service = new_site, "custodes-raft-log.service"
 
     def run_inside(*command: str) -> str:
@@ -453,6 +453,7 @@ def test_the_log_service_archives_with_a_narrow_view_of_etc(new_site: Site, pack
 
     site.run("tar", "-C", "/", "-xf", "/srv/venv.tar")
     site.run("sh", "-ec", SIMULATE_EXPORTER)
+    site.run("ln", "-s", "/bin/true", "/usr/sbin/selinuxenabled")
     # Podman mounts this file, so nothing could replace it.
     site.run("sh", "-ec", "cp /etc/resolv.conf /run/resolv; umount /etc/resolv.conf; cp /run/resolv /etc/resolv.conf")
     store = {"type": "filesystem", "path": "/var/backups/with-log", "log_key": "5c" * 32}

@@ -77,7 +77,7 @@ class RaftLog:
 def watch_mounts(config: Mapping[str, Any]) -> Callable[[], bool]:
     """Return a test of whether the service needs a restart to see the host's present files.
 
-    The unit mounts single files of /etc. If the host replaces one, the mount keeps the deleted file.
+    With SELinux, the unit mounts single files of /etc. If the host replaces one, the mount keeps the deleted file.
     """
     from .service_files import find_paths  # noqa: PLC0415
 

@@ -30,18 +30,20 @@ _HARDENING = (
     *("SystemCallFilter=@system-service", "SystemCallFilter=~@privileged @resources"),
 )
 _EMPTIED = ("/media", "/mnt", "/opt", "/srv", "/var")
-_OF_THE_AGENT = ("/opt/custodes", "/var/lib/ca-certificates")
-"""Its packages, and the target of SUSE's links to the system's CAs."""
+_OF_THE_AGENT = ("/opt/custodes", "/var/lib/ca-certificates", "/var/run/netconfig", "/var/run/NetworkManager")
+"""Its packages, and the targets of links to the system's CAs and to resolv.conf."""
 _SHOWN_IN_ETC = (
     *("custodes", "passwd", "group", "localtime", "os-release", "alternatives", "ld.so.cache"),
     *("nsswitch.conf", "hosts", "resolv.conf", "host.conf", "gai.conf", "services"),
     *("ssl", "pki/tls", "pki/ca-trust", "ca-certificates", "crypto-policies", "system-fips"),
 )
-"""The rest of /etc is absent. InaccessiblePaths cannot hide the password hashes and the keytab, because SELinux does
-not let systemd mount on them. Source: files_mounton_non_security in init.te of fedora-selinux/selinux-policy."""
+"""With SELinux, the rest of /etc is absent. Other hosts keep it, because their drop-ins may name its files."""
+_SECURITY_FILES = tuple(f"/etc/{name}" for name in ("shadow", "shadow-", "gshadow", "gshadow-", "krb5.keytab"))
+"""SELinux does not let systemd mount on these. Source: files_mounton_non_security in selinux-policy's init.te."""
 _PRIVATE = (
     *("/boot", "/run/secrets", "/run/log", "/opt/vault/tls", "/opt/openbao/tls", "/etc/custodes/credentials"),
-    *("/etc/ssl/private", "/etc/pki/tls/private"),
+    *(f"/etc/{name}" for name in ("ssh", "credstore", "ssl/private", "pki/tls/private", "letsencrypt")),
+    *("/etc/vault.d", "/etc/openbao"),
 )
 _RAFT_LOG_LIMITS = (
     *("CPUQuota=50%", "CPUWeight=20", "Nice=10", "MemoryMax=1G", "MemorySwapMax=0", "OOMScoreAdjust=500"),
@@ -108,7 +110,7 @@ class SnapshotUnits:
         )
         return {f"custodes-standby{self.suffix}.service": service, f"custodes-standby{self.suffix}.timer": timer}
 
-    def format_raft_log(self, needed: Sequence[str], private: Sequence[str]) -> dict[str, str]:
+    def format_raft_log(self, needed: Sequence[str], private: Sequence[str], *, has_selinux: bool) -> dict[str, str]:
         """Return the service that archives the Raft log.
 
         Args:
@@ -119,9 +121,13 @@ class SnapshotUnits:
         parents = {os.path.dirname(path) for path in needed}
         emptied = [top for top in _EMPTIED if top not in (*parents, *writable)]
         visible = {path for path in (*parents, *_OF_THE_AGENT) if any(_contains(top, [path]) for top in emptied)}
-        visible.update(_list_shown_in_etc(needed))
         used = [*needed, *writable, self.config_file, AGENT, *_OF_THE_AGENT]
         hidden = {path for path in (*_PRIVATE, *private) if not _contains(path, used)}
+        if has_selinux:
+            emptied.append("/etc")
+            visible.update(_list_shown_in_etc(needed))
+        else:
+            hidden.update(_SECURITY_FILES)
         service = _format(
             *self._format_start(["Description=Archive the Raft log of Vault", "StartLimitIntervalSec=0"]),
             "Type=exec",
@@ -134,7 +140,7 @@ class SnapshotUnits:
             "CapabilityBoundingSet=CAP_DAC_READ_SEARCH",
             "AmbientCapabilities=CAP_DAC_READ_SEARCH",
             "ProtectSystem=strict",
-            *(f"TemporaryFileSystem={top}:ro" for top in ("/etc", *emptied)),
+            *(f"TemporaryFileSystem={top}:ro" for top in emptied),
             *(f"BindReadOnlyPaths={_quote_optional(path)}" for path in sorted(visible.difference(writable))),
             *(f"BindPaths={_quote_optional(path)}" for path in (*writable, self._metrics_mount) if path),
             *(f"InaccessiblePaths={_quote_optional(path)}" for path in sorted(hidden)),

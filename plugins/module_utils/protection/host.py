@@ -114,6 +114,7 @@ class Facts(TypedDict, total=False):
     python: Python | None
     systemd_version: int | None
     has_fapolicyd: bool
+    has_selinux: bool
     has_program: bool
     sandbox_obstacle: str
     server: Server
@@ -163,6 +164,7 @@ def inspect_host(options: Mapping[str, Any], run: RunProgram) -> Facts:
         "python": python,
         "systemd_version": read_systemd_version(run),
         "has_fapolicyd": has_fapolicyd(run),
+        "has_selinux": run(["selinuxenabled"])[0] == 0,
         "has_program": any(map(find_installed, ("vault", "bao"))),
         "sandbox_obstacle": find_obstacle(),
         "server": _inspect_server(run, options["service"], options["port"]),

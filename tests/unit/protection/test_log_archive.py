@@ -147,7 +147,10 @@ def test_the_unit_hides_the_secrets_of_the_server_but_not_its_data():
 def test_the_unit_hides_the_password_hashes_without_a_mount_that_selinux_denies(ca_cert, shown):
     """SELinux is simulated by the paths of shadow_t and krb5_keytab_t, from selinux-policy's branch c9s."""
     vault = {"url": "https://a:8200", "auth_method": "aws_iam", "role_id": "r", "ca_cert": ca_cert}
-    unit = protect(make_host(variables={"vault_snapshot_vault": vault}))["units"][SERVICE]
+    host = make_host(variables={"vault_snapshot_vault": vault})
+    assert 'InaccessiblePaths="-/etc/shadow"' in protect(host)["units"][SERVICE]
+    host.facts["has_selinux"] = True
+    unit = protect(host)["units"][SERVICE]
     denied = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/gshadow-", "/etc/krb5.keytab"]
     denied.append("/etc/security/opasswd")
     bound = re.findall(r'(?m)^Bind\w*Paths="-(.*)"$', unit)

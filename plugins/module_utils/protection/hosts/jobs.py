@@ -148,7 +148,8 @@ class AgentRenderer:
             # The parent of the interpreter's directory has its library.
             needed = [self.agent.data_directory, os.path.dirname(settings.python)]
             needed += [path for option, path in find_paths(config) if option != "path"]
-            texts.update(units.format_raft_log(needed, self.facts["server"].get("private_paths", [])))
+            private = self.facts["server"].get("private_paths", [])
+            texts.update(units.format_raft_log(needed, private, has_selinux=self.facts.get("has_selinux", False)))
         return texts
 
 
