@@ -64,17 +64,32 @@ class EntryPoint(NamedTuple):
 
 ENTRY_POINTS = (
     EntryPoint("recover_vault", "No node has its data", "", "vault-lost.md"),
-    EntryPoint("recover_vault_quorum", "Most nodes are lost", "-e vault_quorum_lost=HOST,HOST", "vault-quorum-lost.md"),
-    EntryPoint("replace_vault_node", "One host is lost", "-i LIVING_AND_NEW_HOSTS", "vault-node-lost.md"),
-    EntryPoint("recover_vault_secrets", "A secret was deleted", "-e vault_secrets_paths=secret/app/db"),
-    EntryPoint("review_lost_window", "After a recovery, list what it has lost", "", "lost-window.md"),
-    EntryPoint("prove_vault", "Prove this kit and the key shares, without touching the cluster"),
-    EntryPoint("dr_drill", "Run the quarterly drill", has_kit_defaults=True),
-    EntryPoint("verify_drill_records", "Verify the drill records", has_kit_defaults=True),
-    EntryPoint("list_vault_snapshots", "List the snapshots, which also tests the password and the store"),
+    EntryPoint(
+        "recover_vault_quorum",
+        "The quorum is lost, but a node still has its data. Name the lost nodes",
+        "-e vault_quorum_lost=HOST,HOST",
+        "vault-quorum-lost.md",
+    ),
+    EntryPoint(
+        "replace_vault_node",
+        "One host is lost. List the remaining nodes and a new host in an inventory",
+        "-i INVENTORY",
+        "vault-node-lost.md",
+    ),
+    EntryPoint(
+        "recover_vault_secrets",
+        "A secret, a policy or a key was deleted. Give its path, and a time before that",
+        "-e vault_secrets_paths=secret/app/db -e vault_secrets_snapshot=2027-01-04T14:00:00Z",
+        "secret-deleted.md",
+    ),
+    EntryPoint("review_lost_window", "After a recovery, list the changes that were lost", "", "lost-window.md"),
+    EntryPoint("prove_vault", "Test this kit, the backup and the key shares, without changing the cluster"),
+    EntryPoint("dr_drill", "Time a test restore, and write a signed record for auditors", has_kit_defaults=True),
+    EntryPoint("verify_drill_records", "Verify that those signed records are unchanged", has_kit_defaults=True),
+    EntryPoint("list_vault_snapshots", "List the snapshots. This also tests the kit's password and the store"),
     EntryPoint("assess_vault", "Check the backups, and see which disasters the cluster survives"),
-    EntryPoint("protect_vault", "Update the backups and this kit, with an administrator's token"),
-    EntryPoint("install_vault_certificates", "Install new certificates on the nodes", "", "vault-certificates.md"),
+    EntryPoint("protect_vault", "Update the backup jobs and this kit, with an administrator's token"),
+    EntryPoint("install_vault_certificates", "Install new TLS certificates on the nodes", "", "vault-certificates.md"),
 )
 SITE_ENTRY_POINTS = (
     EntryPoint("fail_over_vault", "Site A is lost, or you plan to leave it", "", "vault-site-lost.md"),

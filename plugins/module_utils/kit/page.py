@@ -20,110 +20,158 @@ from .servers import SavedServers
 _COPY = f"collections/{COLLECTION}"
 _PAGE = """\
 # Recovery kit of the cluster {name}
-{sites}
-{recovery}
 
-Add `--check` to see the plan first. If the playbook stops, follow its message and run the same command again.
-If this kit is on a stick or a Windows drive, the playbook shows the command that copies it to your home directory.
+With this directory, you can recover that Vault or OpenBao cluster from its backups. The playbook protect_vault of the
+Ansible collection custodes.security_dr wrote it. It has playbooks, settings and encrypted credentials, but no backups.
 
-Cluster ID: {id}. Seal: {seal}. Snapshots: {stores}.
+- Cluster ID: {id}
+- Seal: {seal}
+- Store, which holds the backups: {stores}
 
-## If you need a secret first
+Run every command in this directory. When Ansible asks for the `Vault password`, enter the password of this kit.
+The runbooks that this page names are in `{copy}/{runbooks}`.
 
-    ansible-playbook recover-vault-secrets.yml -e vault_secrets_paths=secret/app/db -e vault_secrets_to=rescued.json
+## Prepare this machine
 
-This writes the value to that new file, and contacts no node. A final slash selects a directory. For several paths,
-use `-e '{{"vault_secrets_paths": ["secret/a", "secret/b"]}}'`. You need the key shares and the Python packages
-below.{escrow}
-
-## What else you need
-
-{needs}
-
-Install the Python packages, with Python 3.11 or newer:
+Install Ansible and its libraries, with Python 3.11 or newer:
 
     python3 -m venv ~/custodes && . ~/custodes/bin/activate
     pip install --require-hashes --only-binary=:all: -r {copy}/{lock}
 {optional}
-## Other addresses and snapshots
+Ansible ignores the kit's `ansible.cfg` on a USB stick or a Windows drive, because every user can write there.
+The playbook then shows a command that copies the kit to your home directory. Continue in that copy.
+{sites}
+## Recover a lost cluster
+
+Use these steps only if no node has its data, because a recovery loses the writes since the last backup.
+Otherwise, see "Commands for each situation" below. First collect the items under "What you must bring".
+
+{recovery}
+
+To see the plan without changing anything, add `--check`. If the playbook stops, follow its message and run the same
+command again. It continues where it stopped.
+
+### What you must bring
+
+{needs}
+
+### Recover an earlier state
+
+A recovery restores the newest snapshot. For the one before it, add `-e vault_recovery_snapshot=previous`.
+{log}
+### Other addresses
 
 {addresses}
 
-Put variables of your own in `group_vars/all/local.yml`.
-For an older snapshot, add `-e vault_recovery_snapshot=previous`.
-{log}
-## Commands
+## Read a secret while Vault is down
+
+If the recovery needs a password that is in Vault, read that secret from the backup:
+
+    ansible-playbook recover-vault-secrets.yml -e vault_secrets_paths=secret/app/db -e vault_secrets_to=rescued.json
+
+The playbook asks for key shares, and writes the secret to the new file `rescued.json`. It contacts no Vault node.
+A path that ends with a slash selects a directory. For several paths, use
+`-e '{{"vault_secrets_paths": ["secret/a", "secret/b"]}}'`.
+
+{rescue}
+
+## Commands for each situation
 
 {commands}
-The kit's login to Vault {login}.{spare} A playbook asks for a token before it writes to a running cluster.
-{store_key}{sandbox}
+{sandbox}
 
 {audit}
 
-The runbooks are in `{copy}/{runbooks}`.
+## Keep the kit safe and current
 
-## Keep the kit
+Keep a copy outside of Vault and its site, and keep the password in another place. A person who has the kit, its
+password and enough key shares can read every secret.
 
-Keep a copy outside of Vault and its site, and the password in another place. With enough key shares, the kit gives
-access to every secret. Run protect_vault again when the version, the nodes, the store or the CA change. It says when
-the copies must be replaced.
+The kit's login to Vault {login}.
+A playbook that writes to a running cluster therefore asks for your token.
+{spare}{store_key}
+Run `protect-vault.yml` after a change of the Vault version, the nodes, the store or the CA. It updates this directory,
+and reports when you must replace your copies. Put your own variables in `group_vars/all/local.yml`, which it keeps.
 """
-_HOST_SANDBOX = """\
-The proof and single secrets also need key shares, and a standby node or bubblewrap with `vault` or `bao`.
-If the first node is down, add `-e vault_kit_url=https://NODE:8200` for single secrets and the lost window."""
-_WITHOUT_ESCROW = " Without an escrow snapshot, you also need the seal key, and Linux with bubblewrap."
-_POD_SANDBOX = "The proof and single secrets also need key shares, and Linux with bubblewrap."
+_SANDBOX = """\
+`prove-vault.yml` and the restore of a deleted secret ask for key shares. They restore a snapshot in a sandbox, which is
+a temporary Vault server that cannot reach your cluster or your databases.
+"""
+_HOST_SANDBOX = f"""{_SANDBOX}\
+The sandbox runs on this machine if it has Linux, bubblewrap with namespaces, and `vault` or `bao`. Otherwise, it runs
+on one of your hosts, such as a standby node.
+
+The restore of a secret and `review-lost-window.yml` connect to the first node. If that node is down, add
+`-e vault_kit_url=https://NODE:8200`."""
+_POD_SANDBOX = f"{_SANDBOX}The sandbox needs Linux with bubblewrap."
+_RESCUE_WITH_SHAMIR = "For KV secrets, you need neither a Vault binary nor root access."
+_RESCUE_WITH_KMS = """\
+Recovery keys decrypt a backup only if the store has an escrow snapshot: a copy of a snapshot that they can unseal.
+protect_vault makes that copy if you give it the recovery keys. For KV secrets, you then need neither a Vault binary nor
+root access. Without an escrow snapshot, you need the seal key and Linux with bubblewrap, on Ubuntu also root."""
 _LOG = """\
-A recovery also replays the archived Raft log, up to its last second. For the state at an earlier second, add
-`-e vault_recovery_snapshot=2027-01-04T14:03:06Z`. The list of the snapshots shows the recoverable periods.
+
+The store also has Vault's Raft log, with the writes between the snapshots. By default, a recovery applies that log up
+to its last second. To stop at an earlier time, add `-e vault_recovery_snapshot=2027-01-04T14:03:06Z`.
+`ansible-playbook list-vault-snapshots.yml` shows the periods that you can recover.
 """
 _ONTO_NODES = """\
-If the cluster is lost, start empty nodes, and run this command in this directory. It asks for the kit's password.
+Start Vault on each node with an empty data directory, and do not initialize it. Then restore the newest snapshot:
 
     ansible-playbook recover-vault.yml"""
 
 _ONTO_BLANK_HOSTS = """\
-If the machines are lost, list blank hosts in a file `new-hosts` in this directory. Any names and any number will do.
+List new machines without Vault in a file `new-hosts`. Their names and their number can differ from the old ones.
 
     [vault]
     new-1.example.com
     new-2.example.com
     new-3.example.com
 
-With the Python packages below, run this command here. It installs {programs}, and restores the newest snapshot.
+This command installs {programs} with the configuration of the old nodes, and restores the newest snapshot:
 
     ansible-playbook -i new-hosts recover-vault.yml
 
-It asks all its questions before it changes a host. Answer `takeover` if the hosts replace production: they then
-continue the backups, and this kit describes them. A `rehearsal` changes neither the store nor the kit, but needs hosts
-that cannot reach production or its databases. If the old servers still run, but are empty, omit `-i new-hosts`."""
+If the old servers still run, but have no data, omit `-i new-hosts`.
+
+The playbook asks all its questions before it changes a host. One question is the purpose of the new hosts:
+
+- Answer `takeover` if they replace production. The playbook then starts the backups on them, and updates this kit.
+- Answer `rehearsal` for a test, which changes neither the store nor the kit. The hosts must not reach production or
+  its databases, because a restored Vault revokes expired leases there."""
 
 _ONTO_PODS = """\
 {first}{deployment}
 
     ansible-playbook recover-vault.yml
 
-Answer `takeover` if the pods replace production: the run then applies the CronJob, and ends when a Job has stored a
-snapshot. A `rehearsal` changes neither the store nor the kit, but needs pods that cannot reach production or its
-databases. Without a terminal, add `-e vault_recovery_takeover=true`.
+The playbook asks for the purpose of the new pods:
 
-In a new Kubernetes cluster, then write `auth/kubernetes/config` again, and check that an application can log in."""
+- Answer `takeover` if they replace production. The playbook then applies the CronJob for the backups, and waits for
+  its first snapshot. Without a terminal, add `-e vault_recovery_takeover=true`.
+- Answer `rehearsal` for a test, which changes neither the store nor the kit. The pods must not reach production or
+  its databases, because a restored Vault revokes expired leases there.
+
+In a new Kubernetes cluster, write `auth/kubernetes/config` again after the recovery, because it describes the old one.
+Then check that an application can log in."""
 _WITH_RELEASE = """\
-If the namespace {pods.namespace} is lost, run this command here. It names the kubectl context, offers to install the
-Helm release {pods.release} ({pods.chart}), and restores the newest snapshot. Update the kit after each helm upgrade."""
+If the namespace {pods.namespace} is lost, run this command. It shows the kubectl context, offers to install the
+Helm release {pods.release} ({pods.chart}), and restores the newest snapshot. It installs the release as the kit has
+saved it, so update the kit after each `helm upgrade`."""
 _WITHOUT_RELEASE = """\
 This kit cannot install the server. {pods.obstacle}
 
 If the namespace {pods.namespace} is lost, first deploy the StatefulSet {pods.statefulset}{chart} with its Services and
-its configuration, for example by a sync in Argo CD. Do not initialize Vault. When the first pod runs, although it is
-not ready, run this command here."""
+its configuration, for example by a sync in Argo CD. Do not initialize Vault. Run this command as soon as the first pod
+runs. Do not wait until that pod is ready."""
 
 _BLANK_ADDRESSES = """\
-A node uses its inventory name if that resolves on this machine and on all hosts, and otherwise its IP address.
-The recovery does not change DNS or a load balancer: point them to the new nodes afterward."""
+A new node's address is its name in `new-hosts`, if this machine and all new hosts can resolve that name. Otherwise, it
+is the node's IP address. Point DNS or your load balancer to the new nodes yourself, after the recovery."""
 
 _HOST_ADDRESSES = f"""\
-Copy the inventory within this directory. In the copy, set `ansible_host` and `vault_api_addr` of each host.
+If the nodes have new addresses, copy the inventory, and set `ansible_host` and `vault_api_addr` of each host in the
+copy. Keep the copy in this directory, so that Ansible finds the kit's variables.
 
     cp {INVENTORY} new-nodes.yml
     ansible-playbook -i new-nodes.yml recover-vault.yml
@@ -133,7 +181,8 @@ _POD_ADDRESSES = """\
 Set KUBECONFIG to reach another Kubernetes cluster. For another namespace or StatefulSet, add:
 
     -e vault_kubernetes=NAMESPACE/STATEFULSET"""
-_NODE_ADDRESSES = "Add `-e vault_recovery_nodes=https://NODE:8200,https://NODE:8200`."
+_NODE_ADDRESSES = "If the nodes have new addresses, add `-e vault_recovery_nodes=https://NODE:8200,https://NODE:8200`."
+_SPARE_LOGIN = "A second login in the kit can take snapshots. New hosts use it for their backups after a recovery.\n"
 
 
 def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace | None = None) -> str:
@@ -150,11 +199,11 @@ def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace
         id=request.cluster_id,
         seal=request.seal,
         stores=", ".join(map(_name_store, content.stores)),
-        escrow="" if request.seal == "shamir" else _WITHOUT_ESCROW,
+        rescue=_RESCUE_WITH_SHAMIR if request.seal == "shamir" else _RESCUE_WITH_KMS,
         log=_LOG if any("log_key" in store for store in content.stores) else "",
         sites=_describe_sites(content),
-        login="only reads, and switches the sites" if request.site_b else "only reads",
-        spare=" Its spare login takes snapshots." if "vault_protect_spare_auth" in content.variables else "",
+        login="can only read, and fail over between the sites" if request.site_b else "can only read",
+        spare=_SPARE_LOGIN if "vault_protect_spare_auth" in content.variables else "",
         sandbox=_POD_SANDBOX if pods else _HOST_SANDBOX,
         store_key=_describe_store_key(content),
         needs="\n".join(f"- {need}" for need in _list_needs(content, saved, namespace)),
@@ -185,16 +234,18 @@ def _list_pod_needs(pods: SavedNamespace) -> Iterator[str]:
     if not pods.obstacle:
         yield "`helm` 3.13 or newer, and the permission to install the chart."
     if pods.cronjob_needs:
-        yield f"For the backups: {', '.join(pods.cronjob_needs)}."
+        yield f"These Kubernetes objects, which the CronJob for the backups needs: {', '.join(pods.cronjob_needs)}."
 
 
 def _describe_sites(content: Content) -> str:
     if not content.request.site_b:
         return ""
     return (
-        f"\nSite B is {', '.join(content.request.site_b)}. If only site A is lost, empty no node, but fail over:\n\n"
+        "\n## If only one site is lost\n\n"
+        f"The cluster has two sites. Site B is {', '.join(content.request.site_b)}, and site A is the other hosts.\n"
+        "If only site A is lost, do not delete any node's data. Name the lost hosts, and fail over to site B:\n\n"
         "    ansible-playbook fail-over-vault.yml -e vault_failover_lost=HOST,HOST,HOST\n\n"
-        "The other playbooks ask the hosts which site is active, and act on that site.\n"
+        "The other playbooks find out which site is active, and act on that site.\n"
     )
 
 
@@ -202,7 +253,7 @@ def _describe_store_key(content: Content) -> str:
     shared = content.stores[1:] if content.variables.get("vault_kit_store_credentials") else content.stores
     if not any(map(has_credentials, shared)):
         return ""
-    return "The kit has the backup's key for the store, which can also write and delete snapshots.\n"
+    return "The kit has the same credentials for the store as the backups, so it can write and delete snapshots.\n"
 
 
 def _name_store(store: dict[str, object]) -> str:
@@ -215,11 +266,11 @@ def _list_node_needs(content: Content, saved: SavedServers) -> Iterator[str]:
     nodes = ", ".join(f"{name} ({host['vault_api_addr']})" for name, host in content.hosts.items())
     nodes = "those of the active site" if content.request.site_b else nodes
     yield (
-        "Running nodes with empty data directories, the same product in the same or a newer version, and the same "
-        f"seal{f': {nodes}' if nodes else ''}. Do not initialize them."
+        f"Running, uninitialized nodes with empty data directories{f': {nodes}' if nodes else ''}. They need the "
+        "same product and the same seal as the lost nodes, in the same or a newer version."
     )
     if reasons := " ".join(dict.fromkeys(saved.unsaved.values())):
-        yield f"Your own way to install them, because this kit cannot. {reasons}"
+        yield f"Your own tools to install those nodes, because this kit cannot install them. {reasons}"
 
 
 def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
@@ -227,11 +278,11 @@ def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
     machines = " or ".join(sorted({get_program_entry(server)["machine"] for server in servers}))
     port = servers[0]["port"]
     yield (
-        f"Hosts ({machines}) with systemd, Python 3.9 or newer, and sudo. They need no package source. They must reach "
-        f"each other and the store, and this machine must reach their port {port}. Set `ansible_user` in `new-hosts` "
-        "if they have another login."
+        f"Hosts ({machines}) with systemd, Python 3.9 or newer, and sudo. They need no package repository. They must "
+        f"reach each other and the store, and this machine must reach their port {port}. If their SSH user differs "
+        "from that of the old nodes, set `ansible_user` in `new-hosts`."
     )
-    yield "A Python package index for this machine, which downloads the libraries of the backup agent."
+    yield "Access to a Python package index from this machine, to download the libraries for the new hosts' backups."
     programs = [server["program"] for server in servers]
     for path in saved.list_unstored():
         how = "Add `-e vault_binary=FILE`" if path in programs else "Copy it to the hosts"
@@ -241,15 +292,18 @@ def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
         condition = ", unless the seal key is lost" if need["is_for_seal"] else ""
         yield f"Your copy of {need['description']}{condition}. The recovery asks for it as `{name}`."
     for gap in saved.list_gaps():
-        yield f"A part of the servers that this kit lacks. {gap}"
+        yield f"A part of the old nodes' setup that this kit could not save. {gap}"
     if saved.own_pki:
         paths = " or ".join(list_sign_paths(saved.own_pki))
-        yield f"For the nodes' certificates, a token that may update {paths}, and is older than the snapshot."
+        yield (
+            "A Vault token with which the restored cluster signs the new nodes' TLS certificates. The token must be "
+            f"older than the snapshot, and needs `update` on {paths}."
+        )
     elif any(server["tls"] for server in servers):
         yield (
-            "Certificates for the new nodes, before clients can connect. Set `vault_server_tls_cert` and "
-            "`vault_server_tls_key` for each host. Otherwise the nodes start behind a temporary CA, and the run ends "
-            "with the command that installs yours."
+            "TLS certificates for the new nodes. Set `vault_server_tls_cert` and `vault_server_tls_key` for each "
+            "host. Otherwise, the nodes get temporary certificates that clients reject, and the playbook ends with "
+            "the command that installs yours."
         )
 
 
@@ -260,7 +314,7 @@ def _list_needs(content: Content, saved: SavedServers, namespace: SavedNamespace
     else:
         yield from _list_blank_host_needs(saved) if saved.servers else _list_node_needs(content, saved)
     if (saved.servers or namespace) and content.variables.get("vault_kit_store_credentials"):
-        yield "For a takeover, a key with which the new nodes write to the store, unless they have a role."
+        yield "For a takeover, credentials that can write to the store, unless the new nodes have an IAM role."
     if pods := content.variables.get("vault_recovery_kubernetes"):
         names = ", ".join(f"{name} {value}" for name, value in pods.items())
         yield f"`kubectl`, and a kubeconfig with access to the pods: {names}."
@@ -272,31 +326,33 @@ def _list_needs(content: Content, saved: SavedServers, namespace: SavedNamespace
     for path in sorted({host[KEY_FILE] for host in content.hosts.values() if KEY_FILE in host}):
         yield f"The SSH key {path}. If it is elsewhere, add `-e {KEY_FILE}=FILE`."
     if content.request.seal == "shamir":
-        yield "Enough unseal key shares, as they were when the snapshot was taken."
+        yield "Enough key shares (unseal keys). After a rekey, an older snapshot needs the shares from before it."
     else:
         seal = content.variables.get("vault_secrets_node", {}).get("seal_options", {})
         key = ", ".join(f"{name} {hide_url(str(value))}" for name, value in seal.items() if name != "tls_ca_cert")
         yield f"The key of the {content.request.seal} seal{f' ({key})' if key else ''}. The nodes need access to it."
         nodes = "" if saved.servers else "nodes without a seal stanza, and "
-        yield f"If that key is lost: {nodes}the recovery key shares (vault-kms-lost.md)."
+        yield f"If that key is lost: {nodes}enough key shares (recovery keys). Follow the runbook vault-kms-lost.md."
     if content.variables.get("vault_secrets_node", {}).get("extra_config"):
-        yield "For single secrets, the seal's KMS plugin on this machine, at the same path as on the nodes."
+        yield "To restore single secrets, the seal's KMS plugin on this machine, at the same path as on the nodes."
     if any("age_recipients" in store and "age_identity" not in store for store in content.stores):
-        yield "The private age key of the store."
+        yield "The private age key that decrypts the snapshots in the store."
     if content.variables.get("vault_failover_command"):
         yield "For a failover, the programs and files that your vault_failover_command uses."
     if not content.variables.get("vault_recovery_ca_cert"):
-        yield "A trust store on this machine that has the CA of the nodes, if they use TLS."
+        yield "If the nodes use TLS, their CA certificate in this machine's trust store."
     yield from content.warnings
 
 
 def _describe_audit_logs(content: Content) -> str:
-    text = "The review of the lost window reads the audit logs of the old nodes from the directory `audit-logs`."
+    text = (
+        "`review-lost-window.yml` finds the lost changes in the old nodes' audit logs, in the directory `audit-logs`."
+    )
     paths = content.request.audit_logs
     if not (paths and content.hosts):
         return f"{text} Copy {', '.join(paths) or 'them'} there."
     arguments = (f"src={shlex.quote(path)} dest=audit-logs/" for path in paths)
     groups = "vault:vault_site_b" if content.request.site_b else "vault"
     commands = "\n".join(f"    ansible {groups} -b -m fetch -a {shlex.quote(one)}" for one in arguments)
-    hint = "After a takeover, add `-i` with the old hosts."
-    return f"{text}\nIf their disks still exist, copy the logs, and any rotated ones. {hint}\n\n{commands}"
+    hint = "After a takeover, the kit's inventory names the new hosts, so add `-i` with a list of the old ones."
+    return f"{text}\nIf the old disks still exist, copy the logs, including rotated files.\n{hint}\n\n{commands}"
