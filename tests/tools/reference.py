@@ -15,6 +15,9 @@ from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import privileges
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.known_listeners import (
+    KNOWN_LISTENERS,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.locations import (
     TEMPORARY_DIRECTORIES,
 )
@@ -71,6 +74,15 @@ def places() -> str:
     locations["`process.temporary_executable`"] = list(TEMPORARY_DIRECTORIES)
     rows = ["| rule | locations |", "| --- | --- |"]
     rows += [f"| {rule} | {' '.join(f'`{path}`' for path in paths)} |" for rule, paths in locations.items()]
+    return "\n".join(rows) + "\n"
+
+
+def listeners() -> str:
+    """Return the table of the packaged programs that may listen."""
+    rows = ["| executable | packages | ports |", "| --- | --- | --- |"]
+    for line in KNOWN_LISTENERS.strip().splitlines():
+        cells = [" ".join(f"`{item}`" for item in column.split(",")) for column in line.split()]
+        rows.append(f"| {' | '.join(cells)} |")
     return "\n".join(rows) + "\n"
 
 
@@ -132,7 +144,7 @@ def needs() -> str:
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
     tables = [roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names, playbook_variables, synonyms]
-    tables += [needs, *metric_tables.TABLES.values()]
+    tables += [needs, listeners, *metric_tables.TABLES.values()]
     generators = {table.__name__: table for table in tables}
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
