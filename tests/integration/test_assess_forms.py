@@ -113,7 +113,7 @@ def predict(stack, jobs, row, expression, duration=30, labels=None, **changes):
         ("http", DOWN, "up == 0", "unknown", "(http) drops the target"),
         ("file", SEALED, "last_over_time(vault_core_unsealed[1h]) == 0", "unknown", "(file) drops the target"),
         ("single", DOWN, "up == 0", "paged", ""),
-        ("leader", DOWN, "up == 0", "nobody", "one address of 3 nodes"),
+        ("leader", DOWN, "up == 0", "nobody", "one address of a cluster of 3 nodes"),
         ("balancer", DOWN, "probe_success == 0", "unknown", "one address"),
         ("balancer", SEALED, "probe_success == 0", "unknown", "one address"),
         ("balancer open", DOWN, "up == 0", "paged", ""),

@@ -15,7 +15,7 @@ from .pods import find_cronjob_outage
 
 _ACTIVE = (RUNNING, DISABLED)
 _INSTALLED = (*_ACTIVE, STOPPED)
-_HOW_TO_CHECK = "The check needs the inventory, SSH and root, and vault_snapshot_name for a named agent."
+_HOW_TO_CHECK = "This check needs the inventory, SSH and root. If the agent has a name, set vault_snapshot_name."
 
 
 def require_backups(estate: Estate, verdict: Verdict) -> Verdict:
@@ -36,15 +36,15 @@ def check_agents(estate: Estate) -> Iterator[Finding]:
     yield from _check_units(estate)
     if not _uses_agents(estate):
         if estate.snapshots:
-            message = "No snapshot agent was seen, so it is not known whether the backups continue."
-            advice = "Name a backup host in vault_snapshot_hosts. The schedule of another tool is not checked."
+            message = "No backup agent was found on the hosts, so it is not known whether the backups continue."
+            advice = "If another host takes the backups, name it in vault_snapshot_hosts. Other tools are not checked."
             yield Finding("agent_missing", f"{message} {_HOW_TO_CHECK} {advice}", checked=False)
         return
     if not _needs_agent_on_leader(estate):
         return
     voters = estate.cluster.voters
     if isinstance(voters, Unknown):
-        message = estate.unknown(voters, "A voter may have no agent.").why
+        message = estate.unknown(voters, "A voter may have no backup agent.").why
         yield Finding("agent_missing", message, checked=False)
         return
     for elector in voters.electors:
@@ -70,7 +70,7 @@ def _find_outage(estate: Estate) -> Finding | None:
     possible_leaders = [_find_host(estate, leader)] if leader else estate.hosts or ()
     if all(host in active for host in possible_leaders):
         return None
-    return Finding("timer_disabled", "No running timer was seen that backs up the leader.", estate.fixes.protect())
+    return Finding("timer_disabled", "No running snapshot timer was found for the leader.", estate.fixes.protect())
 
 
 def _find_leader(estate: Estate) -> Elector | None:
@@ -109,18 +109,19 @@ def _check_elector(estate: Estate, elector: Elector) -> Finding | None:
     role = "leader" if elector == _find_leader(estate) else "node"
     subject = f"The {role} {elector.id} ({elector.host})"
     has_snapshots = not all(agent.is_leader_only for agent in _list_agents(estate))
-    loss = "no log is archived" if has_snapshots else "no backup runs"
-    impact = f"Without an agent there, {loss} while it leads."
+    loss = "the Raft log is not archived" if has_snapshots else "no backup runs"
+    impact = f"Without a backup agent there, {loss} while that node is the leader."
     if host is None:
-        message = f"{subject} matches no host of the inventory, so no agent was seen on it. {impact}"
+        message = f"{subject} matches no host of the inventory, so its backup agent was not checked. {impact}"
         return Finding("agent_missing", message, fixes.protect_new_nodes())
     if host.timer == UNSEEN:
-        message = f"{subject} may have no agent: none could be read on {host.name}. {impact} {_HOW_TO_CHECK}"
+        message = f"{subject} may have no backup agent: none could be read on {host.name}. {impact} {_HOW_TO_CHECK}"
         return Finding("agent_missing", message, checked=False)
     if host.timer == MISSING:
-        return Finding("agent_missing", f"{subject} has no agent, so {loss} while it leads.", fixes.protect())
+        message = f"{subject} has no backup agent, so {loss} while it is the leader."
+        return Finding("agent_missing", message, fixes.protect())
     if estate.requires_log and host.archiver not in _ACTIVE:
-        message = f"{subject} archives no log while it leads: that service is {host.archiver}."
+        message = f"{subject} archives no Raft log as the leader, because the service for that is {host.archiver}."
         return Finding("log_archiver_missing", message, fixes.protect())
     return None
 
@@ -136,8 +137,8 @@ def _check_units(estate: Estate) -> Iterator[Finding]:
         if not all(host.is_leader_only for host in others):
             impact += " on such a host"
         elif others:
-            impact += " while such a node leads"
+            impact += " while such a node is the leader"
         yield Finding("timer_disabled", f"The snapshot timer is {state} on {', '.join(names)}. {impact}.", fix)
     if names := sorted(host.name for host in agents if host.archiver == DISABLED):
-        message = f"The service that archives the log is disabled on {', '.join(names)}, so a reboot ends it."
+        message = f"The service that archives the Raft log is disabled on {', '.join(names)}, so a reboot stops it."
         yield Finding("log_archiver_missing", message, fix)

@@ -29,5 +29,5 @@ def _describe_schedule(estate: Estate) -> str:
     if estate.cluster.pods and estate.cluster.pods.cronjob == RUNNING:
         return "and the CronJob"
     if agents := count_running_agents(estate):
-        return f"and the agents on {agents} of {len(estate.hosts or ())} hosts"
+        return f"and the backup agents on {agents} of {len(estate.hosts or ())} hosts"
     return "but not the schedule of the backups"

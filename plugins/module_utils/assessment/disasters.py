@@ -28,7 +28,7 @@ from .standby import judge_standby
 Judge = Callable[[Estate, Backups, Snapshot, Verdict], Verdict]
 """Returns the outcome of a disaster for one store. It gets the store's snapshot, and the outcome of its restore."""
 
-_LOGIN = "a login that the snapshot contains"
+_LOGIN = "a login that was valid when the snapshot was taken"
 
 
 def lose_node(estate: Estate) -> Verdict:
@@ -118,10 +118,10 @@ def _restore_cluster(estate: Estate, store: Backups, snapshot: Snapshot, restore
         return Verdict(UNKNOWN, UNKNOWN, why, estate.fixes.protect_elsewhere())
     restore = replace(restore, needs=(*restore.needs, _LOGIN))
     if snapshot.is_escrow:
-        return replace(restore, why=f"{restore.why} It is an escrow snapshot, which needs nodes without a seal.")
+        return replace(restore, why=f"{restore.why} This escrow snapshot needs nodes without a seal stanza.")
     if restore.proven_at:
         return restore
-    why = f"{restore.why} The fix proves a snapshot by restoring it."
+    why = f"{restore.why} The command tests a snapshot by restoring it."
     return replace(restore, why=why, fix=estate.fixes.protect())
 
 
@@ -136,7 +136,8 @@ def _restore_secret(estate: Estate, _store: Backups, snapshot: Snapshot, restore
     passport = snapshot.passport
     if passport["seal_type"] not in ("shamir", *SEAL_TYPES):
         why = f"recover_vault_secrets cannot start a node with the {passport['seal_type']} seal."
-        return Verdict(FAILS, ALL, f"{why} It can use an escrow snapshot.", estate.fixes.escrow())
+        why += " It can use an escrow snapshot, which is a copy that the recovery key shares unseal."
+        return Verdict(FAILS, ALL, why, estate.fixes.escrow())
     if not passport["threshold"]:
         why = (
             "recover_vault_secrets logs in to the restored node with key shares, and the cluster has none. It works "
@@ -159,11 +160,11 @@ def lose_credentials(estate: Estate) -> Verdict:
         verdict = replace(verdict, fix=fixes.protect_elsewhere(**LOCK))
     if not verdict.fix or verdict.fix not in map(fixes.lock, estate.stores):
         return verdict
-    caution = f"The fix locks each new snapshot for {LOCK['object_lock_days']} days, and nobody can lift that lock."
+    caution = f"The command locks each new snapshot for {LOCK['object_lock_days']} days, and nobody can lift that lock."
     if "s3://" in verdict.fix:
         caution += " The backup's credentials need s3:PutObjectRetention."
     if verdict.fix.startswith("aws "):
-        caution += " The fix uses the aws CLI."
+        caution += " The command uses the aws CLI."
     return replace(verdict, why=f"{verdict.why} {caution}")
 
 
@@ -178,7 +179,7 @@ def _restore_after_theft(estate: Estate, store: Backups, _snapshot: Snapshot, re
         return restore
     if mode != "COMPLIANCE" and not lock.is_protected:
         return Verdict(UNKNOWN, UNKNOWN, _describe_weak_lock(store, lock, mode), fix)
-    why = f"A policy of {store.label} keeps the newest snapshot."
+    why = f"A retention policy of {store.label} protects the newest snapshot."
     if mode == "COMPLIANCE":
         why = f"Nobody can destroy the newest snapshot until {format_time(lock.until)}."
     if lock.versions:
@@ -210,19 +211,20 @@ def lose_seal_key(estate: Estate) -> Verdict:
     snapshots = [(store, store.snapshot) for store in estate.stores if isinstance(store.snapshot, Snapshot)]
     if verdicts := [_open_with_escrow(estate, store, snapshot) for store, snapshot in snapshots if snapshot.is_escrow]:
         verdict = _require_one_cluster(estate, min(verdicts, key=rank))
-        return require_pods(estate, replace(verdict, why=f"On nodes without a seal: {verdict.why}"))
+        return require_pods(estate, replace(verdict, why=f"Recover on nodes without a seal stanza. {verdict.why}"))
     why = f"Recovery key shares cannot replace the key of the {cluster.seal} seal."
+    why += " They unseal only an escrow snapshot, which is a copy made for that purpose."
     if estate.has_other_storage:
-        return Verdict(FAILS, ALL, f"{why} An escrow snapshot needs Raft. {estate.migration}")
+        return Verdict(FAILS, ALL, f"{why} Such a snapshot needs Raft storage. {estate.migration}")
     if not estate.stores:
-        return _lack_store(estate, f"{why} No store is known that could have an escrow snapshot.")
+        return _lack_store(estate, f"{why} No backup location is known that could have one.")
     for store in estate.stores:
         if isinstance(store.snapshot, Unknown):
             return estate.unknown(store.snapshot, why, fixes.assess())
     if not cluster.shares:
         why = f"Only an escrow snapshot opens without the key of the {cluster.seal} seal. It needs recovery key shares"
         return Verdict(FAILS, ALL, f"{why}, and the cluster has none.", fixes.create_recovery_keys())
-    why += " No store has a usable escrow snapshot. If another one does, set vault_escrow_stores."
+    why += " No store has a usable one. If you keep one elsewhere, set vault_escrow_stores."
     return Verdict(FAILS, ALL, why, fixes.escrow())
 
 
@@ -256,7 +258,7 @@ def _lose_key_share(estate: Estate) -> Verdict:
             needs=list_present_keys(cluster),
         )
     why = f"The seal needs {cluster.threshold} of {cluster.shares} key shares, so none may be lost."
-    return Verdict(FAILS, ALL, f"{why} The fix starts a rekey, which the key holders finish.", estate.fixes.rekey())
+    return Verdict(FAILS, ALL, f"{why} The command starts a rekey, which the key holders finish.", estate.fixes.rekey())
 
 
 def lose_logins(estate: Estate) -> Verdict:
@@ -268,11 +270,11 @@ def lose_logins(estate: Estate) -> Verdict:
     restore = judge_restore(estate, store, any_age=True)
     snapshot = store.snapshot
     if restore.verdict != SURVIVES or not isinstance(snapshot, Snapshot):
-        why = f"The logins of a restore are those of its snapshot. {restore.why}"
+        why = f"A restored cluster accepts only the logins in its snapshot. {restore.why}"
         return Verdict(UNKNOWN, UNKNOWN, why, restore.fix, permission=restore.permission)
     login = _find_recovery_login(estate, snapshot)
     if isinstance(login, Login) and not find_login_problem(login._asdict(), estate.now):
-        why = f"The snapshot has a valid secret ID of {login.role}."
+        why = f"The snapshot has a valid secret ID of the AppRole {login.role}."
         return Verdict(SURVIVES, NONE, why, needs=("that secret ID, which protect_vault keeps in the kit",))
     has_shares = bool(snapshot.passport["threshold"])
     if has_shares and cluster.generates_root is True:
@@ -285,7 +287,8 @@ def lose_logins(estate: Estate) -> Verdict:
         why = "The server refuses to generate a root token from key shares alone."
     if isinstance(login, Unknown):
         return estate.unknown(login, why)
-    why += " The snapshot is not known to contain a recovery login. Your own logins may work, but were not checked."
+    why += " The snapshot may lack the AppRole that protect_vault creates for a recovery."
+    why += " Your own logins may work, but were not checked."
     return Verdict(UNKNOWN, UNKNOWN, why, fixes.protect())
 
 
@@ -299,15 +302,17 @@ def _find_recovery_login(estate: Estate, snapshot: Snapshot) -> Login | Unknown:
     return Login() if is_newer else today
 
 
-def _lack_store(estate: Estate, why: str = "No store is known, so no snapshot was checked.") -> Verdict:
+def _lack_store(estate: Estate, why: str = "No backup location is known, so no snapshot was checked.") -> Verdict:
     """Return the verdict without a store. Only protect_vault creates the recovery login."""
     login, fix = estate.cluster.login, estate.fixes.assess()
     if isinstance(login, Unknown):
         advice = "If the cluster has no backups, run protect_vault."
     elif login.role:
-        advice = "The cluster is protected: run this in its kit, with its inventory, or with vault_store."
+        advice = (
+            "protect_vault has set up backups. Assess in the recovery kit, with the inventory, or with vault_store."
+        )
     else:
-        advice = "protect_vault has not protected this cluster. If it has other backups, set vault_store."
+        advice = "protect_vault has not set up backups. If you have other backups, set vault_store to their location."
         fix = estate.fixes.protect()
     return Verdict(UNKNOWN, UNKNOWN, f"{why} {advice}", fix)
 

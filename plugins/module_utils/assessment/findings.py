@@ -67,7 +67,9 @@ def _check_version(estate: Estate) -> Iterator[Finding]:
     if estate.has_other_storage:
         return
     if not product or not parse_version(version):
-        yield Finding("vulnerable_version", "Known vulnerabilities. The server's version is not known.", checked=False)
+        yield Finding(
+            "vulnerable_version", "The server's version is not known, so it may be vulnerable.", checked=False
+        )
     elif release := find_restore_fix(product, version):
         condition = "With a Shamir seal and a plugin_directory, a" if product == VAULT else "A"
         yield Finding(
@@ -79,7 +81,7 @@ def _check_version(estate: Estate) -> Iterator[Finding]:
 
 def _check_seal_key(estate: Estate) -> Iterator[Finding]:
     if rotation := find_rotation(estate):
-        advice = "First make sure that the previous key decrypts. A new leader then encrypts the root key again."
+        advice = "First make sure that the previous key decrypts. A step-down then encrypts the root key again."
         fix = estate.fixes.cli(f"operator step-down -address={estate.fixes.address}")
         yield Finding("seal_key_rotated", f"{rotation} {advice}", fix)
 
@@ -93,7 +95,7 @@ def _check_sites(estate: Estate) -> Iterator[Finding]:
         if standby.is_recorded:
             message = f"Site {active} is active, but the old site {standby.site} is running on {hosts}."
         else:
-            message = f"Site {standby.site} also has a leader, {hosts}, and no site record shows the old site."
+            message = f"Site {standby.site} also has a leader, {hosts}, and no host has recorded which site is active."
         fix = estate.fixes.switch_to(active) if standby.is_recorded else ""
         yield Finding("old_site_running", f"{message} {risk} Follow the runbook vault-site-lost.md.", fix)
     elif failover.verdict != SURVIVES:
@@ -164,9 +166,9 @@ def _check_certificate(estate: Estate, certificate: Certificate) -> Iterator[Fin
     elif mount:
         yield Finding(
             "certificate_from_cluster",
-            f"{name} comes from {mount} in this cluster, so a new node cannot get one before the recovery. A kit "
-            "that can rebuild the machines gets one afterward, if you keep a token that may sign. Otherwise, use "
-            "another CA, or keep a certificate and its key outside the cluster.",
+            f"{name} comes from {mount} in this cluster, so a new node cannot get one before the recovery. A "
+            "recovery on new machines requests one after the restore, if you keep a token that may sign certificates. "
+            "Otherwise, use another CA, or keep a certificate and its key outside the cluster.",
         )
 
 
@@ -176,7 +178,9 @@ def _check_stores(estate: Estate) -> Iterator[Finding]:
         if isinstance(snapshot, Unknown) and len(estate.stores) > 1:
             yield Finding("store_unread", snapshot.reason, checked=False)
         if store.rejected:
-            yield Finding("snapshot_rejected", f"A snapshot in {store.label} does not count. {store.rejected[0]}")
+            yield Finding(
+                "snapshot_rejected", f"A recovery would skip a snapshot in {store.label}. {store.rejected[0]}"
+            )
         if isinstance(snapshot, Snapshot) and snapshot.tampering:
             yield Finding("store_tampered", snapshot.tampering)
 
@@ -185,7 +189,9 @@ def _check_places(estate: Estate) -> Iterator[Finding]:
     places, elsewhere = estate.places, estate.fixes.protect_elsewhere()
     site, key = places.site, KEY_ARN.fullmatch(estate.key_id)
     if site and site == places.seal:
-        message = f"The seal key is in the cluster's region, {site}. No snapshot opens while that region is down."
+        message = (
+            f"The seal key is in the cluster's region, {site}. No snapshot can be unsealed while that region is down."
+        )
         yield Finding("seal_key_in_region", message, estate.fixes.escrow())
     for store in estate.stores:
         region = places.locate(store)

@@ -58,7 +58,7 @@ def check_growth(estate: Estate) -> Iterator[Finding]:
 
 def _check_leases(growth: Growth) -> Iterator[Finding]:
     if growth.leases is None:
-        yield Finding("leases_growing", "The growth of leases. No readable manifest counts them.", checked=False)
+        yield Finding("leases_growing", "Leases may be growing: no count was found in the backups.", checked=False)
         return
     large = {path: count for path, count in growth.leases.items() if count > MAX_NEW_LEASES}
     for path, count in large.items():
@@ -74,7 +74,7 @@ def _check_leases(growth: Growth) -> Iterator[Finding]:
 
 def _check_disks(estate: Estate, state_size: int | None) -> Iterator[Finding]:
     if state_size is None:
-        yield Finding("disk_too_small", "The disk space for a restore. The database's size is unknown.", checked=False)
+        yield Finding("disk_too_small", "A disk may be too small: the database's size is not known.", checked=False)
         return
     subject = f"The database has {state_size / 2**20:.1f} MiB."
     known = {host: free for host, free in estate.free_bytes.items() if free is not None}
@@ -82,14 +82,15 @@ def _check_disks(estate: Estate, state_size: int | None) -> Iterator[Finding]:
         yield Finding("disk_too_small", f"{subject} {problem}")
     unread = ", ".join(sorted(estate.free_bytes.keys() - known.keys()))
     if unread or not known:
-        yield Finding("disk_too_small", f"The free disk space of {unread or 'the nodes'}. {subject}", checked=False)
+        message = f"The free disk space of {unread or 'the nodes'} is not known. {subject}"
+        yield Finding("disk_too_small", message, checked=False)
 
 
 def _check_restore_time(estate: Estate, snapshot: Snapshot) -> Iterator[Finding]:
     trials = [trial for store in estate.stores for trial in store.trials]
     test = find_last_passed_test(trials, summarize({**snapshot.manifest, "passport": snapshot.passport}))
     if test is None or not test["seconds"]:
-        yield Finding("restore_too_slow", "The time of a restore. No restore test has recorded it.", checked=False)
+        yield Finding("restore_too_slow", "A restore may be too slow: no restore test has timed one.", checked=False)
     elif test["seconds"] > estate.rto:
         yield Finding(
             "restore_too_slow",

@@ -27,18 +27,18 @@ def judge_rebuild(estate: Estate) -> Rebuild:
     """Return the answer for the row cluster_lost. It changes no verdict, because an operator can install servers."""
     record = _find_record(estate)
     if record is None:
-        return Rebuild(UNKNOWN, "It is not known whether a kit can rebuild the machines. protect_vault records that.")
+        return Rebuild(UNKNOWN, "No record was found that the kit can install Vault on new machines.")
     if record.obstacle:
-        return Rebuild(NO, f"The kit cannot rebuild the machines: {record.obstacle.rstrip('.')}.")
-    needs_binary = "The kit can rebuild the machines only with vault_binary, because"
+        return Rebuild(NO, f"The kit cannot install Vault on new machines: {record.obstacle.rstrip('.')}.")
+    needs_binary = "To install Vault on new machines, the kit needs vault_binary, because"
     if not record.has_program:
-        return Rebuild(NEEDS_BINARY, f"{needs_binary} the program is not in the store.")
+        return Rebuild(NEEDS_BINARY, f"{needs_binary} the Vault binary is not in the store.")
     version = _get_version(estate)
     if any(parse_version(saved) < parse_version(version) for saved in record.versions):
         if estate.cluster.pods:
             return Rebuild(NO, f"The kit's Helm release is older than {version}.")
-        return Rebuild(NEEDS_BINARY, f"{needs_binary} the saved program is older than {version}.")
-    return Rebuild(YES, "The kit can rebuild the machines.")
+        return Rebuild(NEEDS_BINARY, f"{needs_binary} the saved binary is older than {version}.")
+    return Rebuild(YES, "The kit can install Vault on new machines.")
 
 
 def check_kit(estate: Estate) -> Iterator[Finding]:
@@ -69,8 +69,8 @@ def describe_move(estate: Estate, store: Backups) -> str:
     if not places:
         return ""
     return (
-        f"The backups have moved from {store.label} to {places:.500}, says a note in the former store. Use the "
-        "newest kit. Or confirm that the new store is yours, and set vault_store."
+        f"The backups have moved from {store.label} to {places:.500}, according to a note in the former store. Use "
+        "the newest recovery kit. Otherwise, confirm that the new store is yours, and set vault_store."
     )
 
 

@@ -32,11 +32,11 @@ def measure_risk(estate: Estate, store: Backups, age: int) -> Risk:
     if not isinstance(log, Log):
         if log and estate.requires_log:
             return Risk(age, doubt=log)
-        return Risk(age, needs_log, "No log archive continues it." if estate.requires_log else "")
+        return Risk(age, needs_log, "No archived Raft log has the later writes." if estate.requires_log else "")
     if doubt := log.doubt or (None if log.problem else _doubt_proof(estate, log)):
         return Risk(age, doubt=doubt if needs_log else None)
     seconds = min(age, log.seconds_at_risk)
-    why = f"With the log archive, {format_age(seconds)} are at risk. {log.problem}".strip()
+    why = f"With the archived Raft log, {format_age(seconds)} of writes are at risk. {log.problem}".strip()
     if log.rpo > estate.objective:
         return Risk(seconds, True, f"{why} The archive may lag by {format_age(log.rpo)}.")
     is_behind = bool(log.problem) or log.seconds_at_risk > estate.objective
@@ -53,14 +53,14 @@ def check_log_archives(estate: Estate) -> Iterator[Finding]:
         if isinstance(log, Log):
             yield from _check_log(estate, store.label, log)
         elif needs_log and log:
-            yield Finding("log_lagging", f"The log archive may lag. {log.reason}", checked=False)
+            yield Finding("log_lagging", f"The archived Raft log may lag. {log.reason}", checked=False)
         elif needs_log:
-            message = f"No log archive continues the newest snapshot in {store.label}."
+            message = f"{store.label} has no archived Raft log of the writes after its newest snapshot."
             yield Finding("log_lagging", message, estate.fixes.protect())
 
 
 def _check_log(estate: Estate, label: str, log: Log) -> Iterator[Finding]:
-    subject, fix = f"The log archive in {label}", estate.fixes.protect()
+    subject, fix = f"The archived Raft log in {label}", estate.fixes.protect()
     advice = "Check custodes-raft-log.service on the leader."
     if log.doubt:
         yield Finding("log_lagging", f"{subject} may lag. {log.doubt.reason}", checked=False)
@@ -69,7 +69,7 @@ def _check_log(estate: Estate, label: str, log: Log) -> Iterator[Finding]:
     elif log.seconds_at_risk > log.rpo:
         yield Finding("log_lagging", f"{subject} is {format_age(log.seconds_at_risk)} behind. {advice}", fix)
     elif log.is_silent:
-        yield Finding("log_lagging", f"{subject} has every write so far, but gets no new segments. {advice}", fix)
+        yield Finding("log_lagging", f"{subject} has every write so far, but is no longer updated. {advice}", fix)
     if doubt := _doubt_proof(estate, log):
         yield Finding("log_unproven", f"{label}: {doubt.reason}", fix)
 
@@ -78,5 +78,7 @@ def _doubt_proof(estate: Estate, log: Log) -> Unknown | None:
     if estate.now - log.proven_at <= MAX_PROOF_AGE:
         return None
     if not log.proven_at:
-        return Unknown("The log archive has no proof yet. A new chain proves itself about a minute after it begins.")
-    return Unknown(f"The log archive has passed no proof in the last {format_age(MAX_PROOF_AGE)}.")
+        return Unknown(
+            "The archived Raft log is not verified yet. The first check runs about a minute after its start."
+        )
+    return Unknown(f"The archived Raft log has not been verified in the last {format_age(MAX_PROOF_AGE)}.")

@@ -30,8 +30,10 @@ from .facts import Log, Unknown
 
 MAX_SILENCE = 2 * IDLE_SECONDS
 
-_NO_KEY = Unknown("The log archive cannot be authenticated without its key. Assess in the kit, or with the inventory.")
-_NO_INDEX = Unknown("The cluster reports no Raft index, so it is not known whether it is idle or its log archive lags.")
+_NO_KEY = Unknown(
+    "The archived Raft log cannot be authenticated without its key. Assess in the recovery kit, or with the inventory."
+)
+_NO_INDEX = Unknown("The cluster reports no Raft index, so it may be idle, or its archived Raft log may lag.")
 
 
 def observe_log(
@@ -123,5 +125,5 @@ def _find_problem(offer: Offer, head: Chain) -> str:
     if problem := offer.reading.problem or head.distrust:
         return problem
     if offer.start.chain.name != head.name or offer.reach.raft_index < head.index:
-        return "The newest segments do not continue the snapshot that a recovery chooses."
+        return "The newest part of the log does not follow from the snapshot that a recovery chooses."
     return ""

@@ -23,7 +23,7 @@ _MAX_NAMED = 3
 _EFFECTS = {
     REFUSES: "Vault refuses the role {}",
     TRUNCATES: "Vault shortens the certificates of the role {}",
-    PERMITS: "the certificates of the role {} fail before their end",
+    PERMITS: "the certificates of the role {} become invalid before they expire",
 }
 
 
@@ -31,7 +31,7 @@ def check_pki(estate: Estate) -> Iterator[Finding]:
     """Yield the findings, the most urgent of each kind first."""
     pki = estate.cluster.pki
     if isinstance(pki, Unknown):
-        message = estate.unknown(pki, "The issuers and CRLs of PKI mounts.").why
+        message = estate.unknown(pki, "The issuers and CRLs of the PKI mounts were not read.").why
         yield from (Finding(name, message, checked=False) for name in (ISSUER, CRL))
         return
     for issuer in sorted(pki.issuers, key=lambda one: one.usable_until):
@@ -90,4 +90,4 @@ def _describe_unread(unread: Mapping[str, VaultError]) -> str:
     error = next(iter(unread.values()))
     is_denied = isinstance(error, VaultPermissionError)
     reason = "Permission denied. See docs/reference/assessment.md#permissions." if is_denied else str(error)
-    return f"The PKI in {', '.join(names[:_MAX_NAMED])}{more}. {reason}"
+    return f"Cannot read the PKI in {', '.join(names[:_MAX_NAMED])}{more}. {reason}"

@@ -82,7 +82,7 @@ def require_pods(estate: Estate, verdict: Verdict) -> Verdict:
     if isinstance(pods.refusal, Unknown):
         why = f"{verdict.why} The pods were not checked. {pods.refusal.reason}"
         return Verdict(UNKNOWN, UNKNOWN, why, verdict.fix, needs=verdict.needs)
-    return Verdict(FAILS, UNKNOWN, f"A recovery refuses pods like the present ones. {pods.refusal}")
+    return Verdict(FAILS, UNKNOWN, f"A recovery would refuse this StatefulSet. {pods.refusal}")
 
 
 def check_pods(estate: Estate) -> Iterator[Finding]:

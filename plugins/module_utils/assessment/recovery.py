@@ -45,7 +45,8 @@ def judge_restore(estate: Estate, store: Backups, *, any_age: bool = False) -> V
     if not snapshot.newer:
         return verdict
     hint = (
-        f"{snapshot.newer} is newer, but has no manifest. To recover from it, set vault_recovery_snapshot to its name."
+        f"{snapshot.newer} is newer, but has no manifest, the file in which a backup records its verification. "
+        "To recover from it, set vault_recovery_snapshot to its name."
     )
     return replace(verdict, why=f"{verdict.why} {hint}")
 
@@ -60,7 +61,7 @@ def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age:
     checks = _run_checks(snapshot, cluster) if is_own and not snapshot.doubt else []
     if problems := [problem for check in checks for problem in check.problems]:
         return Verdict(
-            FAILS, UNKNOWN, f"{subject}, and refuses it on nodes like the present ones. {problems[0]}", renew
+            FAILS, UNKNOWN, f"{subject}, but cannot restore it on nodes like the present ones. {problems[0]}", renew
         )
 
     age = round(estate.now - snapshot.taken_at)
@@ -69,7 +70,7 @@ def _judge_snapshot(estate: Estate, store: Backups, snapshot: Snapshot, any_age:
         return Verdict(UNKNOWN, UNKNOWN, f"{subject}, which has no time, or a time in the future.", renew)
     risk = measure_risk(estate, store, max(age, 0))
     if risk.is_too_high and not any_age:
-        why = f"{subject}, which is {format_age(age)} old. The objective is {format_age(estate.objective)}. {risk.why}"
+        why = f"{subject}, which is {format_age(age)} old. The RPO is {format_age(estate.objective)}. {risk.why}"
         return Verdict(FAILS, SOME, why.strip(), renew, risk.seconds, needs=needs)
     log_doubt = None if any_age else risk.doubt
     if doubt := snapshot.doubt or _find_doubt(estate, snapshot, is_own, checks) or log_doubt:
@@ -108,7 +109,7 @@ def _find_doubt(estate: Estate, snapshot: Snapshot, is_own: bool | None, checks:
     cluster = estate.cluster
     today = cluster.keys
     if isinstance(today, Unknown):
-        gap = "Its keys were not compared with today's keys." if is_own else "It may be from another cluster."
+        gap = "Its keys were not compared with the cluster's." if is_own else "It may be from another cluster."
         return replace(today, reason=f"{gap} {today.reason}")
     if not is_own:
         return Unknown("It may be from another cluster.")
@@ -132,13 +133,13 @@ def _compare_keys(snapshot: Snapshot, today: Passport) -> Unknown | None:
     if snapshot.is_escrow:
         was_mark, is_mark = then["recovery_key_mark"], today["recovery_key_mark"]
     if not was_mark or not is_mark:
-        return Unknown("Its keys cannot be compared with today's keys.")
+        return Unknown("Its keys cannot be compared with the cluster's.")
     if was_mark == is_mark:
         return None
     if then["key_id"] not in ("", today["key_id"]):
         return Unknown(
             f"It was sealed with the key {then['key_id']}, but the cluster now uses the key {today['key_id']}. It "
-            "opens only if the new nodes can still use the previous key."
+            "can be unsealed only if the new nodes can still use the previous key."
         )
     shares = describe_shares(then, is_escrow=snapshot.is_escrow)
     needed = shares if then["seal_type"] == "shamir" else f"the seal key, and may need {shares},"

@@ -82,7 +82,7 @@ def describe_risk(disaster: Mapping[str, Any]) -> str:
     """Return the data at risk as text."""
     risk = disaster["data_at_risk"]
     if entries := disaster.get("entries_at_risk"):
-        return f"{entries} {'entry' if entries == 1 else 'entries'}"
+        return f"{entries} Raft {'entry' if entries == 1 else 'entries'}"
     return f"last {format_age(disaster['seconds_at_risk'])}" if risk == SOME else str(risk)
 
 

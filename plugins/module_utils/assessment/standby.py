@@ -46,7 +46,7 @@ def judge_standby(estate: Estate) -> Verdict | None:
 
 def _judge_unlocated(estate: Estate, followers: Sequence[Follower]) -> Verdict:
     verdict = _judge_followers(estate, "A possible second site", followers)
-    why = f"{verdict.why} Only an inventory with the group vault_site_b shows where they are."
+    why = f"{verdict.why} To show that they are at another site, list them in the inventory group vault_site_b."
     unknown = replace(verdict, verdict=UNKNOWN, why=why, fix=estate.fixes.assess_sites())
     return unknown if verdict.verdict == SURVIVES else verdict
 
@@ -71,7 +71,7 @@ def _judge_followers(estate: Estate, subject: str, followers: Sequence[Follower]
     if current:
         delay, entries, name = min(current)
         seconds = max(math.ceil(delay), 1)
-        why = f"{subject} follows, with {len(current)} of {len(followers)} non-voters up to date: "
+        why = f"{subject} replicates the cluster, with {len(current)} of {len(followers)} non-voters up to date: "
         why += f"{name} reached the leader's Raft index within {seconds} s."
         return Verdict(SURVIVES, SOME, why, seconds_at_risk=seconds, entries_at_risk=entries)
     for one in reachable:
@@ -94,18 +94,18 @@ def _judge_staged(estate: Estate, site: str, staged: Staged | Unknown) -> Verdic
         return Verdict(UNKNOWN, UNKNOWN, f"{site} is a stopped standby, but the ID of the cluster is not known.")
     source = identify({"cluster_id": staged.cluster_id, "name": staged.name})
     if not (staged.name and staged.cluster_id and relate(source, estate.cluster.identity).is_one_line):
-        return Verdict(FAILS, ALL, f"{site} has no staged snapshot of this cluster.", protect)
-    age, why = round(estate.now - staged.taken_at), f"{site} has staged {staged.name} on {staged.host}"
+        return Verdict(FAILS, ALL, f"{site} has downloaded no snapshot of this cluster.", protect)
+    age, why = round(estate.now - staged.taken_at), f"{site} has downloaded {staged.name} to {staged.host}"
     if age < -CLOCK_TOLERANCE:
         return Verdict(UNKNOWN, UNKNOWN, f"{why}, which has a time in the future.", protect)
     # A standby stages only snapshots, also if the log is archived.
     limit = Objective.from_seconds(estate.objective).snapshots or estate.objective
     if age > limit:
-        why += f", which is {format_age(age)} old, and the objective is {format_age(limit)}."
+        why += f", which is {format_age(age)} old, and the limit is {format_age(limit)}."
         return Verdict(FAILS, SOME, why, protect, age)
     today = estate.cluster.keys
     if isinstance(today, Unknown):
-        return estate.unknown(today, f"{why}. Its keys were not compared with today's keys.")
+        return estate.unknown(today, f"{why}. Its keys were not compared with the cluster's.")
     if staged.key_generation != today["key_generation"]:
-        return Verdict(UNKNOWN, UNKNOWN, f"{why}, which needs the keys from before their last change.", protect)
+        return Verdict(UNKNOWN, UNKNOWN, f"{why}, which needs the cluster's previous keys.", protect)
     return Verdict(SURVIVES, SOME, f"{why}, and verified it then.", seconds_at_risk=max(age, 0))

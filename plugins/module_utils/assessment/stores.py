@@ -210,7 +210,7 @@ def _describe(found: FetchResult) -> Snapshot | Unknown:
         growth=observe_growth(found),
     )
     if FIELD in manifest:
-        doubt = Unknown("It is encrypted, so its keys were not seen. Add age_identity to the store.")
+        doubt = Unknown("It is encrypted with age, so its keys were not checked. Add age_identity to the store.")
         return replace(snapshot, doubt=doubt)
     if not snapshot.was_read:
         try:
@@ -223,7 +223,7 @@ def _describe(found: FetchResult) -> Snapshot | Unknown:
         passport["sealed_namespaces"] = snapshot.passport["sealed_namespaces"]
         snapshot = replace(snapshot, passport=passport)
     if not snapshot.was_read and not manifest:
-        doubt = Unknown(f"It has no manifest, and the assessment verifies at most {MAX_DOWNLOAD >> 20} MiB.")
+        doubt = Unknown(f"No verification is recorded, and the assessment verifies at most {MAX_DOWNLOAD >> 20} MiB.")
         return replace(snapshot, doubt=doubt)
     if snapshot.is_escrow and found.info:
         # An escrow snapshot is restored without the KMS right after it is written, and is stored only then.

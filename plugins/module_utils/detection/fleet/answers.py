@@ -22,8 +22,11 @@ FIXES = {
     NO_ANSWER: "Test the host with: ansible HOST -b -m ping",
     "not installed": "If you trust the host, run deploy_host_detection.",
     "scanner unverified": "If the host has an earlier release, run deploy_host_detection. If not, check the host.",
-    "scanner changed": "Find out who changed it. deploy_host_detection --check --diff shows changed files.",
-    "timer stopped": "Unless the host is a prepared image, find out who stopped it, then run deploy_host_detection.",
+    "scanner changed": "Find out who changed the scanner. deploy_host_detection --check --diff shows changed files.",
+    "timer stopped": (
+        "Find out who stopped the timer, then run deploy_host_detection. "
+        "On a host that you have prepared as a machine image, a stopped timer is normal."
+    ),
     "scan failing": "On the host, run: journalctl -u custodes-detection.service",
     "sweep failing": "On the host, read journalctl -u custodes-sweep.service, and start that service again.",
     "scan old": "On the host, run: systemctl status custodes-detection.timer custodes-detection.service",

@@ -26,9 +26,9 @@ _GAPS_PER_HOST = 10
 _NAMES_PER_ROW = 10
 _SUBJECTS_PER_ROW = 3
 _SEVERITIES = {"critical": Level.BAD, "high": Level.BAD, "medium": Level.DOUBTFUL}
-_INCOMPLETE = Verdict("This view is incomplete, so not every host is known to be watched", Level.BAD)
+_INCOMPLETE = Verdict("This report is incomplete, so some hosts may not be scanned", Level.BAD)
 _WEBHOOK_FIX = Fix(
-    "Repair the webhook. The scans keep trying. For the details, run on the host:", "custodes detect --last"
+    "Repair the webhook. Each scan retries the delivery. For the details, run on the host:", "custodes detect --last"
 )
 
 Record = Mapping[str, Any]
@@ -51,7 +51,7 @@ def build_report(
         summary += f"; not scanned for a part of the period: {len(gaps)}"
     incomplete = assessment["incomplete"]
     sections = {
-        "Blind hosts": _list_blind(hosts, deploy, inventory),
+        "Blind hosts, on which an intruder could go unnoticed": _list_blind(hosts, deploy, inventory),
         "Nobody was notified": [_build_undelivered(host) for host in hosts if host["undelivered"]],
         "Findings": [_build_finding(finding, deploy) for finding in assessment["findings"]],
         "Times without a complete scan": gaps,
@@ -78,11 +78,11 @@ def build_report(
 
 def _choose_headline(worst: str, *, has_gaps: bool) -> Verdict:
     if worst == BLIND:
-        return Verdict("Not every host is watched", Level.BAD)
+        return Verdict("Not every host is known to be scanned", Level.BAD)
     if worst == FINDINGS:
-        return Verdict("There are findings", Level.BAD)
+        return Verdict("The scans have found possible signs of an intruder", Level.BAD)
     if has_gaps:
-        return Verdict("A part of the period is unknown", Level.DOUBTFUL)
+        return Verdict("Some hosts were not scanned for a part of the period", Level.DOUBTFUL)
     return Verdict("Every host is clean", Level.GOOD)
 
 
@@ -120,7 +120,7 @@ def _list_selection_notices(assessment: Record, inventory: Sequence[str]) -> lis
         fix = Fix("Correct that, and assess again. To see the groups and their hosts, run:", command)
         notices.append(Notice(" ".join([*assessment["incomplete"], "Missing hosts count as blind."]), fix))
     for names in assessment["same_machine"][:_NAMES_PER_ROW]:
-        fix = Fix("If they should be different machines, only one is watched. Check ansible_host and DNS.")
+        fix = Fix("If they should be different machines, only one is scanned. Check ansible_host and DNS.")
         notices.append(Notice(f"These names reach the same machine: {name_hosts(names)}.", fix))
     return notices
 
@@ -136,7 +136,7 @@ def _list_notices(hosts: Sequence[Record], deploy: str) -> list[Notice]:
         notices.append(Notice(f"{names}: The last request to a webhook has failed. {problem}", _WEBHOOK_FIX))
     if names := name_hosts([host["name"] for host in hosts if host["omitted_findings"]]):
         fix = Fix("On the host, run:", "custodes detect --json")
-        notices.append(Notice(f"{names}: Not all findings fit into the answer.", fix))
+        notices.append(Notice(f"{names}: The host has more findings than this report can show.", fix))
     return notices
 
 
@@ -184,7 +184,12 @@ def _build_finding(finding: Record, deploy: str) -> Row:
 
 def _build_undelivered(host: Record) -> Row:
     seen = Evidence(
-        " ".join(["No webhook has accepted these findings, which may have ended.", *host["webhook_problems"]])
+        " ".join(
+            [
+                "No webhook has accepted these findings. They may no longer be present on the host.",
+                *host["webhook_problems"],
+            ]
+        )
     )
     return Row(
         host["name"],
@@ -213,8 +218,8 @@ def _list_clean(hosts: Sequence[Record]) -> list[Row]:
     names = [host["name"] for host in clean]
     oldest = min(host["scanned_at"] for host in clean)
     seen = (
-        "The last scan of each has succeeded, has no blind spot, and has no finding above the severity low. "
-        f"The oldest is from {oldest}."
+        "The last scan of each host succeeded, could read every location, and found nothing above the severity low. "
+        f"The oldest scan is from {oldest}."
     )
     covers = f"{len(clean)} of {len(hosts)} selected hosts"
     if skipped := sorted({directory for host in clean for directory in host["skipped_directories"]}):

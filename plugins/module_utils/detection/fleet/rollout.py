@@ -25,7 +25,7 @@ MAX_SUMMARY_ITEMS = 10
 MAX_ROWS = 40
 """Maximum number of hosts in the table, failed ones first. The JSON file contains all hosts."""
 CANNOT_NOTIFY = (
-    "No finding can notify anybody: there is no webhook, and no running node_exporter reads the metrics. Set "
+    "Findings reach nobody: there is no webhook, and no running node_exporter reads the metrics. Set "
     "host_detection_delivery, or start node_exporter with --collector.textfile.directory. Then run "
     "deploy_host_detection."
 )

@@ -28,7 +28,10 @@ from .unrouted import find_route_fix
 HEARTBEAT_FIX = (
     "send a heartbeat to an outside service (alertmanager_routes_watchdog, or on Kubernetes deploy_monitoring)"
 )
-_DOUBT_FIX = "Correct that, or prove the way in a drill. A heartbeat shows that Prometheus reaches Alertmanager."
+_DOUBT_FIX = (
+    "Correct that, or cause this failure in a drill. An alert that always fires, such as Watchdog, shows whether "
+    "Prometheus reaches Alertmanager."
+)
 _RECEIVER_FIX = "Find the failed requests in Alertmanager's log, repair the receiver, and run test_alert_delivery."
 _PEER_TIMEOUT = 15
 """Default seconds that an Alertmanager waits for each peer before it. Its API does not show the setting."""
@@ -212,7 +215,9 @@ class Delivery:
         health, evidence = self._receivers.judge(notifier, route)
         if health < Health.DOUBTFUL:
             return sent._replace(receiver_evidence=evidence, is_receiver_proven=health is Health.PROVEN)
-        verdict, state = (NOBODY, "has refused everything") if health is Health.REFUSING else (UNKNOWN, "may be broken")
+        verdict, state = (
+            (NOBODY, "has refused every notification") if health is Health.REFUSING else (UNKNOWN, "may be broken")
+        )
         reason = f"an alert fires, but the receiver {describe_receiver(route)} {state}. {evidence}"
         return Outcome(verdict, reason, _RECEIVER_FIX, sent.alert, sent.receiver, receiver_evidence=evidence)
 

@@ -135,7 +135,7 @@ class Failures:
             is_about_backups = re.search("(?i)(vault|bao).*(backup|snapshot)", f"{rule.name} {rule.expression}")
             is_known = re.search(f"{_BACKUP_TIMES}|kube_cronjob_", rule.expression) or rule.is_ours
             if rule.is_alert and is_about_backups and not is_known:
-                return Outcome(UNKNOWN, f"{rule.name} may notice it, but the meaning of its metrics is not known")
+                return Outcome(UNKNOWN, f"{rule.name} may fire, but the assessment cannot simulate its metrics")
         return None
 
     def stop_scanner(self) -> Iterator[Failure]:
@@ -185,7 +185,7 @@ class Failures:
             failure = Failure(f"the output {name} of the job {job}", delays={"Fluent Bit's next flush": 5})
             failure.condition = "the output has a retry limit and so drops records"
             if backends:
-                failure.condition += ", or if a scraped backend is the one of this output"
+                failure.condition += ", or if this output sends to a backend that Prometheus scrapes"
             busiest = {one.view.monitor: one for one in sorted(readings, key=lambda reading: reading.value)}
             for view, _labels, rate in busiest.values():
                 retry = grow(min(rate, _RETRIES_PER_SECOND))
@@ -266,7 +266,7 @@ ROWS = (
     Row("shipper_stops", "A log shipper stops", Failures.stop_shipper, _SHIPPERS, _SHIPPER),
     Row(
         "scanner_stops",
-        "A scanner stops",
+        "Host detection stops",
         Failures.stop_scanner,
         "falco|wazuh|osquery",
         "Scrape node_exporter on the hosts, then run deploy_host_detection",

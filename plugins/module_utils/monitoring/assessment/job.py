@@ -57,7 +57,7 @@ def _list_failures(row: Row, catalog: Failures, stack: Stack) -> list[Failure]:
     except AlertingError as error:
         return [Failure("", outcome=Outcome(UNKNOWN, str(error)))]
     if len(failures) > MAX_CASES:
-        failures[-1].outcome = Outcome(UNKNOWN, f"only {MAX_CASES} kinds of targets are played in one row")
+        failures[-1].outcome = Outcome(UNKNOWN, f"only {MAX_CASES} kinds of targets are simulated per failure")
     return failures or [Failure("", outcome=_explain_absence(row, stack))]
 
 
@@ -70,7 +70,7 @@ def _explain_absence(row: Row, stack: Stack) -> Outcome:
             names = " ".join(key) if key in monitor.systems.instances["probe"] else target.job
             if re.search(row.hint, names, re.IGNORECASE):
                 state = f"cannot be scraped: {target.error:.200}" if target.error else "lacks the known metrics"
-                return Outcome(UNKNOWN, f"the job {target.job} may watch it, but {state}", fix)
+                return Outcome(UNKNOWN, f"the job {target.job} may monitor this system, but {state}", fix)
     outcome = Outcome(UNKNOWN, _NOT_FOUND, fix)
     return next(iter_unread(stack, outcome), outcome)
 
@@ -82,7 +82,7 @@ def _describe_row(row: Row, failures: Sequence[Failure], outcomes: Sequence[Outc
         case = {"subject": failure.subject, "objective_seconds": int(failure.deadline), **outcome._asdict()}
         case["targets"] = list(failure.targets or filter(None, [failure.subject]))
         if outcome.verdict == UNKNOWN and not outcome.fix:
-            case["fix"] = "Cause this failure in a drill."
+            case["fix"] = "To find out, cause this failure in a drill."
         cases.append(case)
     is_found = cases[0]["reason"] != _NOT_FOUND
     return {"id": row.id, "title": row.title, "verdict": cases[0]["verdict"], "is_found": is_found, "cases": cases}
@@ -120,7 +120,7 @@ def _iter_notes(stack: Stack) -> Iterator[str]:
             if rule.error:
                 yield f"The rule {rule.name} fails on {monitor.url}, so it cannot fire: {rule.error:.200}"
             elif rule.reads_everything:
-                yield f"The rule {rule.name} is not played, because it reads every series."
+                yield f"The rule {rule.name} is not simulated, because it reads every series."
         for job, target in {target.job: target for target in targets if target.error}.items():
             count = sum(bool(other.error) for other in targets if other.job == job)
             yield f"{monitor.url} cannot scrape {count} of the targets of the job {job}: {target.error:.200}"

@@ -74,9 +74,9 @@ class Receivers:
         counts = counters.select(kind, [receiver])
         receipt = build_receipt(receiver, kind, notifier.started_at, counts.failed_requests)
         if tested_at := find_receipt(notifier.expired_silences, receipt):
-            return Finding(Health.PROVEN, f"Its {kind} passed a delivery test at {format_time(tested_at)}.")
+            return Finding(Health.PROVEN, f"Its {kind} integration passed a test alert at {format_time(tested_at)}.")
         if not counts.started:
-            return Finding(Health.UNTRIED, f"{notifier.url} has sent it nothing by {kind} since its start.")
+            return Finding(Health.UNTRIED, f"{notifier.url} has sent it no {kind} notification since it started.")
         is_shared = not counters.has_receiver_names and shares_type(notifier.config, receiver, kind)
         evidence = (
             f"Requests by {kind} from {notifier.url}: {counts.accepted} accepted, {counts.failed_requests} failed."

@@ -69,7 +69,7 @@ def build_report(
         sections=[
             Section("Failures", SCALE.sort(rows), _describe_missing(missing)),
             Section("Receivers", (), _describe_receivers(found)),
-            Section("Alerts without any of these failures", (), standing),
+            Section("Alerts that are active now", (), standing),
         ],
         next_steps=next_steps,
         scale=SCALE,
@@ -100,7 +100,7 @@ def _describe_missing(rows: Sequence[Record]) -> list[Notice]:
 def _build_test(receivers: Sequence[str], inventory: Sequence[str], access: Mapping[str, str]) -> Fix:
     variables = {**access, "alert_delivery_receivers": ",".join(receivers)}
     login = " It needs monitoring_password too." if "monitoring_username" in access else ""
-    advice = f"Prove the unproven receivers with a test alert. The playbook asks before it pages.{login}"
+    advice = f"No alert is known to have reached the unproven receivers. This test asks, and then pages them.{login}"
     return Fix(advice, format_playbooks("test_alert_delivery", inventory=inventory, **variables))
 
 

@@ -39,7 +39,7 @@ _SHORT_RETENTION = 30
 _RETENTIONS = (3600, 1200, 600, 300, 180, 120, 60)
 
 _NEEDS_TOKEN = Condition("listener", "the listener needs the scrape's token, which could not be tested from here")
-_IGNORES_TOKEN = Condition("listener", "the listener has unauthenticated_metrics_access, so that up stays 1")
+_IGNORES_TOKEN = Condition("listener", "the listener has unauthenticated_metrics_access, so that the metric up stays 1")
 _WHILE_RUNNING = Condition("start", "the running node is sealed")
 _AFTER_START = Condition("start", "the node restarts and stays sealed, so that it exports other series")
 _LONG = Condition("retention", "prometheus_retention_time is long, so that the node's series stay")
@@ -93,7 +93,7 @@ def _list_forms(estate: Estate, scrapes: Sequence[View], now: float) -> list[For
     if needs_token:
         return [refused]
     retention = _find_least_retention(scrapes[0], now)
-    short = Condition("retention", f"vault_core_unsealed ends after a prometheus_retention_time of {retention} s")
+    short = Condition("retention", f"vault_core_unsealed vanishes after a prometheus_retention_time of {retention} s")
     forms = []
     for moment, seal in ((_WHILE_RUNNING, _seal_running), (_AFTER_START, _start_sealed)):
         for length, seconds in ((_LONG, math.inf), (short, retention)):

@@ -161,7 +161,8 @@ class Simulation:
                 )
             if alert.may_never_fire:
                 raise AlertingError(
-                    "a label has its value, so it stays pending if that value changes. Move $value to an annotation."
+                    "a label contains $value, so the alert stays pending while that value changes. "
+                    "Move $value to an annotation."
                 )
             anyway = [one.labels for one in self._promtool.play(durations, healthy, timing)]
             if caused := [one for one in fired if one.labels not in anyway]:
@@ -196,7 +197,7 @@ class Simulation:
             "scrape_interval and scrape_timeout": max(target.interval + target.timeout for target in targets),
             "the rule's condition": condition + offset,
             "evaluation_interval": self._monitor.rulebook.sum_intervals(chain),
-            "the rule's for": math.ceil(alert.duration / alert.interval) * alert.interval,
+            "the rule's 'for' duration": math.ceil(alert.duration / alert.interval) * alert.interval,
         }
         has_resolved = fired.last < timing.after
         lasts = fired.last - fired.first + held - alert.duration if has_resolved else math.inf

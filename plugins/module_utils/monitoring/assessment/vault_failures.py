@@ -114,7 +114,7 @@ def _add_balancer(failure: Failure) -> None:
 
 def _lose_unscraped_node(cluster: Cluster) -> Failure:
     seen = "one address" if len(cluster.nodes) == 1 else f"{len(cluster.nodes)} addresses"
-    whole = f"{cluster.size} nodes" if cluster.size else "a cluster, but no leader"
+    whole = f"a cluster of {cluster.size} nodes" if cluster.size else "a cluster, but not its leader"
     unseen = Outcome(NOBODY, f"Prometheus sees {seen} of {whole}, and misses the other nodes", _SCRAPE_EACH)
     failure = Failure(f"a peer of {cluster.nodes[0].name}", unseen=unseen)
     failure.add_hope(change_all(cluster.leaders, _AUTOPILOT), _IS_REPORTED)

@@ -72,7 +72,9 @@ class Judge:
         best = silence
         for horizon in list_horizons(failure.horizon):
             if time.monotonic() > self._ends_at:
-                return choose_best([best, Outcome(UNKNOWN, f"the assessment has ended after {MAX_SECONDS} s")])
+                return choose_best(
+                    [best, Outcome(UNKNOWN, f"the assessment reached its time limit of {MAX_SECONDS} s")]
+                )
             for simulation in simulations:
                 simulation.advance(horizon)
                 outcomes = list(self._delivery.follow(failure, [one for run in simulations for one in run.firings]))
