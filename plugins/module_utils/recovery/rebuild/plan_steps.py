@@ -208,7 +208,7 @@ def iter_installations(context: Context) -> Iterator[Fact]:
         by_program.setdefault("the program that you name" if progress.program_problem else saved, []).append(planned)
     for program, plans in by_program.items():
         hosts = ", ".join(planned["node_id"] for planned in plans)
-        sources = ", ".join(planned["source"] for planned in plans)
+        sources = ", ".join(dict.fromkeys(planned["source"] for planned in plans))
         yield Fact("Hosts", f"Install {program} on {hosts}, as on {sources}.")
     for planned in progress.plans.values():
         yield from one_plan.label("Hosts", list_notes(planned))
