@@ -10,8 +10,10 @@ import json
 import shlex
 import shutil
 import sys
+import textwrap
 import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
 from itertools import product
 from pathlib import Path
 from types import SimpleNamespace
@@ -19,8 +21,6 @@ from typing import Any
 
 from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.charts import duration
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import get_objective, verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import own_objects
 from lab import Lab, LabError
@@ -118,7 +118,8 @@ class Operator:
         other_machine = create_home(home := self._lab.directory / "other-machine", has_collection=False)
         kit = (self._home / "vault-kit").rename(home / "vault-kit")
         try:
-            self._progress.type("ansible-playbook recover-vault.yml", kit, other_machine, self._answers)
+            command = "ansible-playbook recover-vault.yml"
+            self._progress.type(command, kit, other_machine, self._answers, shows_screen=True)
         finally:
             for file in kit.glob("vault-recovery/recovery-*"):
                 if file.suffix in (".json", ".html"):
@@ -139,33 +140,28 @@ def read_assessment(directory: Path) -> list[dict[str, Any]]:
 
 
 def show(progress: Progress, rows: list[dict[str, Any]], expected: str) -> None:
-    """Print the verdicts. Raises LabError unless that for the loss of the cluster is the `expected` one."""
-    for line in table((row["title"], row["verdict"]) for row in rows):
+    """Print the verdicts, and each reason for a bad one once. Raises LabError unless a total loss has `expected`."""
+    explained = set()
+    for row, line in zip(rows, table((row["title"], row["verdict"]) for row in rows), strict=True):
         progress.note(line)
+        if row["verdict"] != "survives" and row["why"] not in explained:
+            explained.add(row["why"])
+            progress.line(textwrap.indent(textwrap.fill(row["why"], 100), " " * 8))
     (row,) = (row for row in rows if row["id"] == "cluster_lost")
-    progress.note(row["why"])
     if row["verdict"] != expected:
-        raise LabError(f"The verdict for the loss of the cluster is '{row['verdict']}', not '{expected}'.")
+        raise LabError(f"The verdict for the loss of the cluster is '{row['verdict']}', not '{expected}': {row['why']}")
 
 
-def summary(record: dict[str, Any], proof: str) -> list[str]:
-    """Return the result in a few lines."""
-    snapshot = record["snapshot"]
+def summary(record: dict[str, Any], killed_at: float, proof: str) -> list[str]:
+    """Return what only the demo knows: when the cluster died, and which secrets it had."""
+    lost = max(killed_at - datetime.fromisoformat(record["snapshot"]["replay"]["recovered_to"]).timestamp(), 0)
+    outcome = "met" if lost <= RPO else "missed"
     rows = [
-        ("Readable again after", format_with_objective(record, "rto")),
-        ("Age of the data", format_with_objective(record, "rpo")),
-        ("Snapshot", f"{snapshot['store']}/{snapshot['manifest']['name']}, verified"),
-        ("Log replayed until", snapshot["replay"]["recovered_to"]),
-        ("Tolerates the loss of a node", {True: "yes", False: "not yet", None: "not known"}[record["redundant"]]),
+        ("Writes at risk", f"those of the last {lost:.1f} s before the kill (objective {RPO} s, {outcome})"),
+        ("", "The recovery cannot know when the nodes died, so its own figure includes the outage."),
         ("With a token of the lost cluster", proof),
     ]
     return table(rows)
-
-
-def format_with_objective(record: dict[str, Any], name: str) -> str:
-    """Return a time of the record and its objective."""
-    measured, objective, _met = get_objective(record, name)
-    return f"{duration(measured)} (objective {duration(objective)}, {verdict(record, name)})"
 
 
 def demo(lab: Lab, progress: Progress) -> None:
@@ -195,7 +191,9 @@ def demo(lab: Lab, progress: Progress) -> None:
             cluster.client().secrets.kv.v2.create_or_update_secret(LATE_SECRET.removeprefix("secret/"), seeded.value)
         written_at = time.time()
         show(progress, operator.assess_in_kit(), "survives")
+        progress.note("The assessment's page has the command that closes each of these gaps.")
         agents.wait_archived(until=written_at)
+    killed_at = time.time()
     progress.part("Lose the cluster")
     with progress.task("Kill all three nodes, delete their data, start new, empty nodes"):
         cluster.wipe_and_start()
@@ -206,7 +204,7 @@ def demo(lab: Lab, progress: Progress) -> None:
         if not response.ok or response.json()["data"]["data"] != seeded.value:
             raise LabError(f"{node.address} answered {response.status_code} to {secret}: {response.text[:300]}")
     progress.part("Result")
-    for line in summary(record, f"{LATE_SECRET} is back on each of {len(cluster.nodes)} nodes"):
+    for line in summary(record, killed_at, f"{LATE_SECRET} is back on each of {len(cluster.nodes)} nodes"):
         progress.line(line)
     progress.line(f"\n  Open these pages in a browser: {ASSESSMENT_PAGE.relative_to(ROOT)}, {PAGE.relative_to(ROOT)}")
     # A graceful stop takes seconds, and the data is deleted anyway.

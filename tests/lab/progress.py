@@ -93,11 +93,14 @@ class Progress:
                 self.line(f"\n{log_file.read_text(errors='replace')}")
             raise LabError(f"{playbook.name} exited with {status}{steps.failure}")
 
-    def type(self, command: str, cwd: Path, env: Mapping[str, str], answers: Mapping[str, str]) -> None:
+    def type(
+        self, command: str, cwd: Path, env: Mapping[str, str], answers: Mapping[str, str], *, shows_screen: bool = False
+    ) -> None:
         """Run a command on a terminal, and answer its questions. Raises LabError if it fails, after its output."""
+        shows_all = self._verbose or shows_screen
 
         def show(text: str) -> None:
-            if self._verbose:
+            if shows_all:
                 print(text, end="", flush=True)
             elif tasks := re.findall(r"TASK \[(?:.* : )?(.*)\]|(\[\d/7\].*)", text):
                 self.now("".join(tasks[-1]))
@@ -105,7 +108,7 @@ class Progress:
         self.note(f"$ {command}")
         run = type_command(command, cwd, env, answers, show=show)
         if run.rc != 0:
-            self.line("" if self._verbose else f"\n{run.output}")
+            self.line("" if shows_all else f"\n{run.output}")
             raise LabError(f"`{command}` exited with {run.rc}")
         self.took("Done", run.seconds)
 
