@@ -66,7 +66,7 @@ ENTRY_POINTS = (
     EntryPoint("recover_vault", "No node has its data", "", "vault-lost.md"),
     EntryPoint(
         "recover_vault_quorum",
-        "The quorum is lost, but a node still has its data. Name the lost nodes",
+        "The quorum is lost, but a node still has its data. Name the lost hosts as in the inventory",
         "-e vault_quorum_lost=HOST,HOST",
         "vault-quorum-lost.md",
     ),

@@ -45,6 +45,7 @@ The playbook then shows a command that copies the kit to your home directory. Co
 
 Use these steps only if no node has its data, because a recovery loses the writes since the last backup.
 Otherwise, see "Commands for each situation" below. First collect the items under "What you must bring".
+If the seal's KMS key is lost, follow the runbook vault-kms-lost.md. To roll back a running cluster, see vault-lost.md.
 
 {recovery}
 
@@ -57,7 +58,8 @@ command again. It continues where it stopped.
 
 ### Recover an earlier state
 
-A recovery restores the newest snapshot. For the one before it, add `-e vault_recovery_snapshot=previous`.
+A recovery restores the newest data. For exactly the second newest snapshot, add
+`-e vault_recovery_snapshot=previous`.
 {log}
 ### Other addresses
 
@@ -104,11 +106,12 @@ on one of your hosts, such as a standby node.
 The restore of a secret and `review-lost-window.yml` connect to the first node. If that node is down, add
 `-e vault_kit_url=https://NODE:8200`."""
 _POD_SANDBOX = f"{_SANDBOX}The sandbox needs Linux with bubblewrap."
-_RESCUE_WITH_SHAMIR = "For KV secrets, you need neither a Vault binary nor root access."
+_RESCUE_WITH_SHAMIR = "For KV secrets, this needs no sandbox, no Vault binary, no root access and no Linux."
 _RESCUE_WITH_KMS = """\
 Recovery keys decrypt a backup only if the store has an escrow snapshot: a copy of a snapshot that they can unseal.
-protect_vault makes that copy if you give it the recovery keys. For KV secrets, you then need neither a Vault binary nor
-root access. Without an escrow snapshot, you need the seal key and Linux with bubblewrap, on Ubuntu also root."""
+protect_vault makes that copy if you give it the recovery keys. For KV secrets, you then need no Vault binary, no root
+access and no Linux. Without an escrow snapshot, you need the seal key, and Linux with bubblewrap. On Ubuntu, you then
+also need root."""
 _LOG = """\
 
 The store also has Vault's Raft log, with the writes between the snapshots. By default, a recovery applies that log up
@@ -121,7 +124,8 @@ Start Vault on each node with an empty data directory, and do not initialize it.
     ansible-playbook recover-vault.yml"""
 
 _ONTO_BLANK_HOSTS = """\
-List new machines without Vault in a file `new-hosts`. Their names and their number can differ from the old ones.
+List new machines in a file `new-hosts`. Their names and their number can differ from the old ones. They may have
+Vault's package, if its server is stopped and has no data.
 
     [vault]
     new-1.example.com
@@ -354,5 +358,5 @@ def _describe_audit_logs(content: Content) -> str:
     arguments = (f"src={shlex.quote(path)} dest=audit-logs/" for path in paths)
     groups = "vault:vault_site_b" if content.request.site_b else "vault"
     commands = "\n".join(f"    ansible {groups} -b -m fetch -a {shlex.quote(one)}" for one in arguments)
-    hint = "After a takeover, the kit's inventory names the new hosts, so add `-i` with a list of the old ones."
+    hint = "After a takeover, the kit's inventory names the new hosts, so add `-i OLD_HOSTS` to the next command."
     return f"{text}\nIf the old disks still exist, copy the logs, including rotated files.\n{hint}\n\n{commands}"
