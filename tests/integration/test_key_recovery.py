@@ -354,8 +354,8 @@ def test_unreadable_keys_are_an_error_if_their_mount_was_named(world, tmp_path):
     client = connect(world.origin)
     client.token = root.auth.token.create(policies=["without-keys"])["auth"]["client_token"]
     job = make_job(world, tmp_path, client=client)
-    assert compare(job, ["secret/app/db", "transit/"])["unrestorable"] == 1
-    assert compare(job, ["secret/app/db", "trans*"])["unrestorable"] == 0
+    assert compare(job, ["secret/app/database", "transit/"])["unrestorable"] == 1
+    assert compare(job, ["secret/app/database", "trans*"])["unrestorable"] == 0
 
 
 @pytest.mark.extra
