@@ -55,7 +55,8 @@ def read_operator_certificate(
     except TlsError as error:
         raise TlsError(
             f"Cannot use the certificate {certificate} with the key {key}. {error} Check vault_server_tls_cert and "
-            "vault_server_tls_key. For another CA than the kit's, set vault_server_ca_cert to the file of its root."
+            "vault_server_tls_key. For another CA than the kit's, set vault_server_ca_cert to the file of its root. "
+            "If the nodes share a certificate without their addresses, set vault_recovery_tls_server_name to its name."
         ) from error
 
 

@@ -791,6 +791,9 @@ def test_a_shared_certificate_is_verified_by_the_name_in_retry_join(lab):
     assert find("other.test") is None
     nodes = find("shared.test")
     assert (nodes.health[host.name].url, nodes.tls_server_name) == (node.address, "shared.test")
+    # Without vault_api_addr, the only node also answers at the balancer's address.
+    host = inspect(node, "127.0.0.1")
+    assert find("shared.test").health[host.name].url == node.address
     cluster.stop()
 
 

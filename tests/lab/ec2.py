@@ -21,7 +21,7 @@ from .total_loss import World
 SHARED_NAME = "vault.cluster.test"
 UNIT_FILE, ENVIRONMENT_FILE = "/usr/lib/systemd/system/vault.service", "/etc/vault.d/vault.env"
 PACKAGE_CONFIG = f"""\
-ui = true
+disable_mlock = true
 storage "file" {{
   path = "/opt/vault/data"
 }}

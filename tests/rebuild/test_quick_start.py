@@ -17,6 +17,7 @@ from lab.total_loss import DOMAIN, RECOVER, REPLACE, start_world
 from rebuild import checks
 
 COPY = ".before-recovery"
+DROP_IN = "/run/systemd/system/vault.service.d/boot.conf"
 
 
 @pytest.fixture(scope="module")
@@ -86,10 +87,22 @@ def test_a_host_with_data_is_refused(world, lost):
     assert f"on {host.name}, /opt/vault/data has" in refused.flat_output
 
 
+def test_a_running_server_of_the_image_is_named_as_the_obstacle(world, lost):
+    for host in world.hosts:
+        world.run(host, "systemctl start vault")
+    refused = world.start(*RECOVER, "--check", **world.answers).finish()
+    for host in world.hosts:
+        world.run(host, "systemctl stop vault")
+    assert refused.rc != 0
+    assert "stop that server" in refused.flat_output
+
+
 @pytest.fixture(scope="module")
 def recovered(world, lost):
     # This host's image has another version, and a masked unit.
     world.run(world.hosts[2], f"install /bin/true {world.layout.PROGRAM} && systemctl mask vault")
+    drop_in = "mkdir -p ${1%/*} && printf '[Service]\\nEnvironment=VAULT_RAFT_NODE_ID=boot\\n' > $1"
+    world.run(world.hosts[2], drop_in, DROP_IN)
     return type_from_readme(world, "recover-vault.yml", world.kit)
 
 
@@ -107,7 +120,10 @@ def assert_copies_are_kept(world, host):
 
 
 def test_each_replaced_file_has_a_copy(world, recovered):
-    assert COPY in recovered.output.partition("Type takeover")[0]
+    plan = recovered.output.partition("Type takeover")[0]
+    assert COPY in plan
+    assert DROP_IN in plan
+    assert set(world.list_voters()) == {host.name for host in world.hosts}
     for host in world.hosts:
         assert_copies_are_kept(world, host)
     script = f"! test -e {world.layout.PROGRAM}{COPY} || cmp /bin/true {world.layout.PROGRAM}{COPY} && ls /usr/bin"

@@ -22,7 +22,7 @@ from typing import Any, TypedDict
 from ..base.errors import FileError, RecoveryError, ServiceError
 from ..base.files import read_own_json, write_json
 from ..base.journal import JOURNAL_LINES
-from ..base.service_paths import Permissions, ensure_directory
+from ..base.service_paths import Permissions, ensure_directory, resolve
 from ..net.addresses import resolve_name
 from . import fapolicyd, unused_server
 from .large_files import CHECKSUMS, name_version
@@ -101,14 +101,12 @@ def survey(footprint: Footprint, recovery_id: str, address: str, names: Sequence
     addresses = [one for one in list_own_addresses() if not is_loopback(one)]
     large_files = footprint["large_files"] if state.value in BUILDABLE_STATES else {}
     paths = [UPLOAD_DIRECTORY, *footprint["data_paths"], *(path for paths in large_files.values() for path in paths)]
-    notes = [_UNUSED_NOTE] if state is HostState.UNUSED else []
-    notes += [_FAPOLICYD_NOTE] if fapolicyd.is_running() else []
     return {
         "state": state.value,
         "evidence": evidence,
         "has_data": any(map(has_data, footprint["data_paths"])),
-        "problems": list(_iter_problems(footprint["ports"] if state.value in NEW_STATES else [])),
-        "notes": notes,
+        "problems": list(_iter_problems(state, footprint)),
+        "notes": list(_iter_notes(state, footprint)),
         "machine": platform.machine(),
         "hostname": socket.gethostname(),
         "addresses": addresses,
@@ -134,7 +132,7 @@ def claim(run: Run, job: Installation, server: SavedServer, recovery_id: str) ->
         ensure_directory(os.path.dirname(MARKER), Permissions(0o755))
     if not is_cleared:
         write_json(MARKER, {"recovery_id": recovery_id, "is_clearing": True})
-        unused_server.set_aside(server, job["entries"], run)
+        unused_server.set_aside(server, job, run)
     write_json(MARKER, {"recovery_id": recovery_id})
 
 
@@ -218,13 +216,29 @@ def _search(files: str, pattern: bytes) -> list[str]:
     return found
 
 
-def _iter_problems(ports: list[int]) -> Iterator[str]:
+def _iter_notes(state: HostState, footprint: Footprint) -> Iterator[str]:
+    if state is HostState.UNUSED:
+        yield _UNUSED_NOTE
+    if state.value in NEW_STATES and (foreign := ", ".join(unused_server.list_foreign(footprint))):
+        yield f"Add {COPY_SUFFIX} to these names, because the files would change the saved server: {foreign}."
+    if fapolicyd.is_running():
+        yield _FAPOLICYD_NOTE
+
+
+def _iter_problems(state: HostState, footprint: Footprint) -> Iterator[str]:
     if os.geteuid():
         yield "Ansible does not become root on it"
     if not os.path.isdir("/run/systemd/system"):
         yield "it does not use systemd"
-    for port in sorted(set(ports) & set(list_listeners().values())):
+    if state.value not in NEW_STATES:
+        return
+    for port in sorted(set(footprint["ports"]) & set(list_listeners().values())):
         yield f"another program listens on port {port}"
+    for path in filter(os.path.islink, footprint["data_paths"]):
+        try:
+            resolve(path)
+        except FileError:
+            yield f"{path} is a link that another user controls. Remove the link, and mount the data disk there"
 
 
 def _choose_ip(address: str, own: list[str]) -> str:

@@ -9,6 +9,8 @@ import re
 from collections.abc import Iterable
 from typing import Literal, TypedDict
 
+from ..vault.configuration import list_config_paths
+
 Kind = Literal[
     "parent", "directory", "link", "large", "config", "unit", "environment", "script", "certificate", "secret",
     "empty", "file", "system_ca",
@@ -111,12 +113,19 @@ class SavedServer(TypedDict):
 
 
 class Footprint(TypedDict):
-    """The things that saved servers occupy on a host. `large_files` has the paths of each checksum."""
+    """The things that saved servers occupy on a host.
+
+    Attributes:
+        config_paths: the files and directories that the servers' commands name.
+        large_files: the paths of each checksum.
+    """
 
     services: list[str]
     ports: list[int]
     data_paths: list[str]
     config_files: list[str]
+    config_paths: list[str]
+    unit_files: list[str]
     secret_files: list[str]
     large_files: dict[str, list[str]]
 
@@ -167,6 +176,8 @@ def describe_footprint(servers: Iterable[SavedServer]) -> Footprint:
         "ports": sorted({server["port"] for server in servers}),
         "data_paths": sorted({server["data_path"] for server in servers}),
         "config_files": sorted({entry["path"] for entry in select(entries, "config")}),
+        "config_paths": sorted({path for server in servers for path in list_config_paths(server["command"].split())}),
+        "unit_files": sorted({entry["path"] for entry in select(entries, "unit")}),
         "secret_files": sorted({need["name"] for server in servers for need in server["needs"] if need["is_file"]}),
         "large_files": {sha256: sorted(paths) for sha256, paths in large_files.items()},
     }

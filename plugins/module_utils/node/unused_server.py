@@ -8,7 +8,7 @@ from __future__ import annotations
 import glob
 import os
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
@@ -19,7 +19,7 @@ from ..base.files import explain, read_regular
 from ..base.paths import rename
 from ..formats.hcl import MAX_LENGTH
 from ..vault.configuration import Configuration, list_config_paths
-from .saved_server import Entry, Footprint, SavedServer
+from .saved_server import Entry, Footprint, Installation, SavedServer
 from .server_config import list_directory
 from .server_install import Run, has_checksum, require
 
@@ -28,7 +28,12 @@ COPY_SUFFIX = ".before-recovery"
 USUAL_DATA_PATHS = ("/opt/vault/data", "/opt/openbao/data")
 
 _USUAL_SERVICES = ("vault", "openbao", "bao")
-_UNIT_DIRECTORIES = ("/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system")
+_PACKAGE_DIRECTORIES = ("/lib/systemd/system", "/usr/lib/systemd/system")
+_UNIT_DIRECTORIES = (
+    *(f"{top}/systemd/{name}" for top in ("/etc", "/run") for name in ("system", "system.control")),
+    *("/usr/local/lib/systemd/system", *_PACKAGE_DIRECTORIES),
+)
+"""A unit in an earlier directory hides that of a package. The drop-ins of all of them apply."""
 _AGENT_CONFIGS = ("/etc/custodes/snapshot.json", "/etc/custodes/snapshot-*/snapshot.json")
 _DATA_FILES = ("vault.db", "raft/raft.db", "core/_keyring")
 """The last one belongs to the storage ``file``, which the package configures."""
@@ -68,15 +73,27 @@ def find_use(files: Sequence[str]) -> str:
     return ""
 
 
-def set_aside(server: SavedServer, entries: Sequence[Entry], run: Run) -> None:
+def list_foreign(footprint: Footprint) -> list[str]:
+    """Return the files that systemd or a saved server would load beside the saved ones, or in their place."""
+    paths = []
+    for unit in (f"{service}.service" for service in footprint["services"]):
+        paths += [f"{directory}/{unit}" for directory in _UNIT_DIRECTORIES if directory not in _PACKAGE_DIRECTORIES]
+        paths += _list_drop_ins(unit)
+    for directory in filter(os.path.isdir, footprint["config_paths"]):
+        paths += sorted(list_directory(directory))
+    saved = set(map(_locate, [*footprint["config_files"], *footprint["unit_files"]]))
+    found = dict.fromkeys(_locate(path) for path in paths if os.path.lexists(path))
+    return [path for path in found if path not in saved]
+
+
+def set_aside(server: SavedServer, job: Installation, run: Run) -> None:
     """Rename each file that the new server would replace, or load beside its own. Raises CustodesError."""
     unit = f"{server['service']}.service"
     # Another unit would compete for the port after a reboot.
     for name in sorted({os.path.basename(path) for path in _list_units([])} - {unit}):
         require(run, "systemctl", "disable", "--", name)
-    own = {os.path.realpath(entry["path"]) for entry in entries}
-    paths = [entry["path"] for entry in entries if _is_replaced(entry)]
-    paths += [path for path in _iter_loaded(server, unit) if os.path.realpath(path) not in own]
+    paths = [entry["path"] for entry in job["entries"] if _is_replaced(entry)]
+    paths += list_foreign(job["footprint"])
     # All hosts of an image have the same private key, so the new server must not use it.
     paths += [entry["path"] for listener in server["tls"] for entry in (listener["certificate"], listener["key"])]
     for path in paths:
@@ -94,12 +111,10 @@ def _list_drop_ins(unit: str) -> list[str]:
     return [path for directory in _UNIT_DIRECTORIES for path in sorted(glob.glob(f"{directory}/{unit}.d/*.conf"))]
 
 
-def _iter_loaded(server: SavedServer, unit: str) -> Iterator[str]:
-    """Yield the files that systemd or the server would find without being told."""
-    yield f"{_UNIT_DIRECTORIES[0]}/{unit}"
-    yield from _list_drop_ins(unit)
-    for path in filter(os.path.isdir, list_config_paths(server["command"].split())):
-        yield from list_directory(path)
+def _locate(path: str) -> str:
+    """/lib can be a link to /usr/lib. The file itself is not followed, because a masked unit is a link."""
+    directory, name = os.path.split(path)
+    return os.path.join(os.path.realpath(directory), name)
 
 
 def _is_replaced(entry: Entry) -> bool:

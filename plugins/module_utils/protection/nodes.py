@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -111,7 +112,7 @@ def find_nodes(
         explicit = [host.configured_address] if host.variables.get("vault_api_addr") else []
         tried = [*explicit, *candidates] if may_be_outdated else explicit or candidates
         urls[host.name] = list(dict.fromkeys(tried))
-    nodes, tls_server_name = _choose_all(client, urls, _find_join_name(hosts), cluster_id)
+    nodes, tls_server_name = _choose_own_first(client, hosts, urls, cluster_id)
     if len({node.url for node in nodes.values()}) < len(nodes):
         listed = ", ".join(f"{name} has {node.url}" for name, node in nodes.items())
         raise ProtectionError(f"Several hosts have the same address: {listed}. Set vault_api_addr for each host.")
@@ -121,6 +122,18 @@ def find_nodes(
             raise ProtectionError(f"{problem} None of them is the leader, which takes the snapshots. Add the others.")
         notes.append(f"{problem} While another node is the leader, no snapshot is taken. Add the other nodes.")
     return Nodes(nodes, tls_server_name)
+
+
+def _choose_own_first(
+    client: VaultClient, hosts: Sequence[Host], urls: Mapping[str, list[str]], cluster_id: str | None
+) -> Nodes:
+    """A single node also answers at the operator's address, but that may be a load balancer."""
+    join_name, (first, *others) = _find_join_name(hosts), hosts
+    if join_name and not others and first.configured_address != client.connection.url:
+        own = [url for url in urls[first.name] if url != client.connection.url]
+        with suppress(ProtectionError):
+            return _choose_all(client, {first.name: own}, join_name, cluster_id)
+    return _choose_all(client, urls, join_name, cluster_id)
 
 
 def _find_join_name(hosts: Sequence[Host]) -> str:

@@ -9,6 +9,7 @@ They change nothing, so their failure gets no record.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 
 from ..base.errors import CustodesError, RecoveryError
 from ..base.files import read_json
@@ -78,7 +79,10 @@ def _note_survey(context: Context) -> None:
         context.settings = survey.accept_hosts(context.settings, rebuild, context.answers, context.inventory.hostvars)
         context.journal.put(rebuild)
     elif stopped := survey.list_stopped(context.settings, context.answers):
-        context.warn(f"{' '.join(stopped)} A recovery needs blank hosts, or hosts with a running server.")
+        context.warn(
+            f"{' '.join(stopped)} If that is your cluster, start its servers. To make a host blank instead, move its "
+            "data aside."
+        )
 
 
 def _request_addresses(context: Context) -> list[Operation]:
@@ -86,7 +90,21 @@ def _request_addresses(context: Context) -> list[Operation]:
 
 
 def _note_addresses(context: Context) -> None:
-    context.settings = discovery.complete_hosts(context.settings, context.answers, context.inventory.hostvars)
+    try:
+        context.settings = discovery.complete_hosts(context.settings, context.answers, context.inventory.hostvars)
+    except RecoveryError as error:
+        if not (survey.may_build(context.settings) and _has_saved_servers(context)):
+            raise
+        raise RecoveryError(
+            f"{error} If a new host runs only the empty server of its image, stop that server. The recovery then "
+            "replaces it."
+        ) from error
+
+
+def _has_saved_servers(context: Context) -> bool:
+    with suppress(CustodesError):
+        return bool(_read_servers(context).servers)
+    return False
 
 
 def _read_cluster(context: Context) -> replace_survey.Kit:

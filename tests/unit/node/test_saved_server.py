@@ -274,6 +274,9 @@ def test_an_unused_server_keeps_a_copy_of_each_file_in_the_way(saved, root, unit
     (root / "env.before-recovery").write_text("earlier")
     before = {path: path.read_text() for path in (*others[:2], root / "conf/main.hcl", root / "tls/pem")}
     job, commands = make_job(saved, root), []
+    (note,) = [one for one in blank_host.survey(job["footprint"], "id", "127.0.0.1")["notes"] if "package.hcl" in one]
+    assert "old.conf" in note
+    assert "main.hcl" not in note
 
     for _run in range(2):
         blank_host.claim(lambda command: commands.append(command[-1]) or (0, ""), job, job["server"], "id")
@@ -286,6 +289,14 @@ def test_an_unused_server_keeps_a_copy_of_each_file_in_the_way(saved, root, unit
     assert [name for name in copies if name.endswith("-2")] == [f"{root}/env.before-recovery-2"]
     assert not [name for name in copies if "plugins" in name or "release" in name]
     assert commands == ["vault.service"]
+
+
+@pytest.mark.skipif(os.geteuid(), reason="only root can give a link to another user")
+def test_a_data_directory_behind_a_foreign_link_is_refused_before_any_change(saved, root, units, tmp_path):
+    shutil.rmtree(root / "data")
+    (root / "data").symlink_to(tmp_path / "disk")
+    os.lchown(root / "data", 65534, 65534)
+    assert f"{root}/data is a link" in " ".join(blank_host.survey(describe_footprint([saved]), "id", "::1")["problems"])
 
 
 def test_installation_needs_a_blank_host_and_resumes(saved, root, tmp_path, units):

@@ -33,12 +33,17 @@ Answers = Sequence[Mapping[str, Any]]
 PROBE_SECONDS = 2.0
 
 
-def may_be_blank(settings: Settings) -> bool:
-    """Return whether the hosts need a survey. Raises FileError."""
+def may_build(settings: Settings) -> bool:
+    """Return whether this kind of recovery builds servers on blank hosts."""
     is_restore = not (settings.quorum or settings.drill or settings.failover_to)
     uses_inventory = bool(settings.hosts) and not (settings.nodes or settings.kubernetes)
     has_one_site = len(settings.hosts) == len(settings.production)
-    if not (is_restore and uses_inventory and has_one_site):
+    return is_restore and uses_inventory and has_one_site
+
+
+def may_be_blank(settings: Settings) -> bool:
+    """Return whether the hosts need a survey. Raises FileError."""
+    if not may_build(settings):
         return False
     urls = [host.url for host in settings.hosts]
     previous = Journal.load(Path(settings.directory))
