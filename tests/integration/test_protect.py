@@ -772,7 +772,7 @@ def test_a_missing_sandbox_leaves_the_snapshot_unproven_without_asking_for_share
 
 @pytest.mark.extra
 def test_a_shared_certificate_is_verified_by_the_name_in_retry_join(lab):
-    cluster = lab.cluster("shared", nodes=1, awskms=False)
+    cluster = lab.cluster("one-name", nodes=1, awskms=False)
     cluster.initialize()
     (node,) = cluster.nodes
     host = inspect(node, vault_api_addr=node.address)
