@@ -143,13 +143,17 @@ def build_library(read: FileReader, entry: ModuleType) -> bytes:
     return _pack(_package_sources(read, entry), compression=zipfile.ZIP_DEFLATED)
 
 
+def _is_docstring(node: ast.AST) -> bool:
+    return isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant) and isinstance(node.value.value, str)
+
+
 def _minify(code: bytes) -> bytes:
     """Drop the text that only a reader needs. The line numbers of a traceback stay right."""
     lines = code.split(b"\n")
     for node in _walk_statements(ast.parse(code)):
         body = getattr(node, "body", ())
         for child in body:
-            if isinstance(child, ast.Expr) and isinstance(child.value, ast.Constant):
+            if _is_docstring(child):
                 first, last = child.lineno, child.end_lineno or child.lineno
                 # A block needs at least one statement.
                 rest = b" " * child.col_offset + b"pass" if len(body) == 1 else b""

@@ -147,9 +147,9 @@ def _choose_all(client: VaultClient, urls: Mapping[str, list[str]], join_name: s
     own_name = client.connection.tls_server_name
     try:
         return Nodes({host: _choose(client, host, urls[host], cluster_id) for host in urls}, own_name)
-    except _UnverifiedError as error:
+    except _UnverifiedError:
         if own_name or not join_name:
-            raise ProtectionError(str(error)) from error
+            raise
     try:
         return _choose_all(VaultClient(replace(client.connection, tls_server_name=join_name)), urls, "", cluster_id)
     except ProtectionError as error:

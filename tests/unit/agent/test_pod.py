@@ -53,6 +53,7 @@ def describe_program(code: bytes) -> tuple[str, list[int]]:
 def test_minified_code_is_the_same_program_on_the_same_lines() -> None:
     sources = zipapp.collect_sources(entry=zipapp.pod)
     sources["indented text"] = b'if True:\n    text = """\n        kept  # too\n    """  # dropped\n'
+    sources["protocol"] = b"class Source:\n    def find(self): ...\n"
     for path, code in sources.items():
         assert describe_program(zipapp._minify(code)) == describe_program(code), path
 
