@@ -13,7 +13,6 @@ import sys
 import textwrap
 import time
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime
 from itertools import product
 from pathlib import Path
 from types import SimpleNamespace
@@ -113,8 +112,8 @@ class Operator:
         }
         return Agents(self._cluster, login, store, RPO, recovery_role=own_objects.get_role_path(own_objects.RECOVERY))
 
-    def recover(self) -> dict[str, Any]:
-        """Recover from a moved kit, with an empty home directory, and return the record."""
+    def recover(self) -> None:
+        """Recover from a moved kit, with an empty home directory, and keep the record."""
         other_machine = create_home(home := self._lab.directory / "other-machine", has_collection=False)
         kit = (self._home / "vault-kit").rename(home / "vault-kit")
         try:
@@ -124,8 +123,6 @@ class Operator:
             for file in kit.glob("vault-recovery/recovery-*"):
                 if file.suffix in (".json", ".html"):
                     shutil.copy(file, PAGE.with_suffix(file.suffix))
-        record: dict[str, Any] = json.loads(PAGE.with_suffix(".json").read_text())
-        return record
 
     def _play(self, arguments: str) -> None:
         command = f"ansible-playbook {arguments} -e vault_store={shlex.quote(self._store)}"
@@ -146,18 +143,17 @@ def show(progress: Progress, rows: list[dict[str, Any]], expected: str) -> None:
         progress.note(line)
         if row["verdict"] != "survives" and row["why"] not in explained:
             explained.add(row["why"])
-            progress.line(textwrap.indent(textwrap.fill(row["why"], 100), " " * 8))
+            progress.line(textwrap.indent(textwrap.fill(row["why"], 100, break_on_hyphens=False), " " * 8))
     (row,) = (row for row in rows if row["id"] == "cluster_lost")
     if row["verdict"] != expected:
         raise LabError(f"The verdict for the loss of the cluster is '{row['verdict']}', not '{expected}': {row['why']}")
 
 
-def summary(record: dict[str, Any], killed_at: float, proof: str) -> list[str]:
+def summary(at_risk: float, proof: str) -> list[str]:
     """Return what only the demo knows: when the cluster died, and which secrets it had."""
-    lost = max(killed_at - datetime.fromisoformat(record["snapshot"]["replay"]["recovered_to"]).timestamp(), 0)
-    outcome = "met" if lost <= RPO else "missed"
+    outcome = "met" if at_risk <= RPO else "missed"
     rows = [
-        ("Writes at risk", f"those of the last {lost:.1f} s before the kill (objective {RPO} s, {outcome})"),
+        ("Writes at risk", f"those of the last {at_risk:.1f} s before the kill (objective {RPO} s, {outcome})"),
         ("", "The recovery cannot know when the nodes died, so its own figure includes the outage."),
         ("With a token of the lost cluster", proof),
     ]
@@ -193,18 +189,19 @@ def demo(lab: Lab, progress: Progress) -> None:
         show(progress, operator.assess_in_kit(), "survives")
         progress.note("The assessment's page has the command that closes each of these gaps.")
         agents.wait_archived(until=written_at)
-    killed_at = time.time()
+        archived_until = max(agent.read_metric("complete_until") for agent in agents.by_node.values())
+    at_risk = time.time() - archived_until
     progress.part("Lose the cluster")
     with progress.task("Kill all three nodes, delete their data, start new, empty nodes"):
         cluster.wipe_and_start()
     progress.part("Recover it in the kit's directory, with the kit's password and the key shares")
-    record = operator.recover()
+    operator.recover()
     for node, secret in product(cluster.nodes, (seeded.canary, LATE_SECRET)):
         response = node.request("GET", secret.replace("secret/", "secret/data/"), token=root_token)
         if not response.ok or response.json()["data"]["data"] != seeded.value:
             raise LabError(f"{node.address} answered {response.status_code} to {secret}: {response.text[:300]}")
     progress.part("Result")
-    for line in summary(record, killed_at, f"{LATE_SECRET} is back on each of {len(cluster.nodes)} nodes"):
+    for line in summary(at_risk, f"{LATE_SECRET} is back on each of {len(cluster.nodes)} nodes"):
         progress.line(line)
     progress.line(f"\n  Open these pages in a browser: {ASSESSMENT_PAGE.relative_to(ROOT)}, {PAGE.relative_to(ROOT)}")
     # A graceful stop takes seconds, and the data is deleted anyway.
