@@ -57,7 +57,6 @@ UNCHECKED = {
     **dict.fromkeys(("cd", "export", "read", "source"), "shell builtin"),
     "ssh": "standard tool on every controller",
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
-    ".venv/bin/pytest": "it is part of the project's environment",
     "make": "the Makefile's targets are this project's own tests",
     **dict.fromkeys(("git", "pip", "ansible-galaxy"), "test_guide_commands.py runs the installation"),
     **dict.fromkeys(_RUN_ELSEWHERE, "test_tool_commands.py runs these commands"),
