@@ -17,7 +17,7 @@ from rebuild import checks
 from tools import dist
 from tools.checkout import read_galaxy
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION = "2a401dbb", "1.2.0"
+PREVIOUS_COMMIT, PREVIOUS_VERSION = "32a75d5d", "1.3.0"
 READ_VERSION = """
 import zipfile
 agent = zipfile.ZipFile("/usr/local/bin/custodes")
