@@ -9,7 +9,9 @@ import argparse
 import json
 import shlex
 import shutil
+import subprocess
 import sys
+import tempfile
 import textwrap
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -20,11 +22,13 @@ from typing import Any
 
 from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import own_objects
 from lab import Lab, LabError
 from lab.binaries import server
 from lab.cache import cache_directory
+from lab.memory import memory_tmpdir
 from lab.operator_shell import create_home
 from lab.pki import write_private
 from lab.playbook import ROOT
@@ -88,7 +92,7 @@ class Operator:
         write_private(self._home / "answers.json", json.dumps(answers).encode())
         self._play(f"-i inventory custodes.security_dr.protect_vault -e @answers.json -e vault_rpo={RPO}s")
 
-    def create_agents(self) -> Agents:
+    def create_agents(self, program: bytes) -> Agents:
         """Return the real agents, with the login and the key of the log archive that protect_vault has created."""
         admin, role = self._cluster.client(), own_objects.get_role_path(own_objects.SNAPSHOT)
         login = {
@@ -110,7 +114,8 @@ class Operator:
             "secret_key": self._lab.moto.secret_key,
             "log_key": of_kit["log_key"],
         }
-        return Agents(self._cluster, login, store, RPO, recovery_role=own_objects.get_role_path(own_objects.RECOVERY))
+        recovery_role = own_objects.get_role_path(own_objects.RECOVERY)
+        return Agents(self._cluster, login, store, RPO, program, recovery_role=recovery_role)
 
     def recover(self) -> None:
         """Recover from a moved kit, with an empty home directory, and keep the record."""
@@ -160,16 +165,28 @@ def summary(at_risk: float, proof: str) -> list[str]:
     return table(rows)
 
 
-def demo(lab: Lab, progress: Progress) -> None:
-    """Run all parts of the demo."""
+def warm_up_ansible(lab: Lab) -> None:
+    """Let Python compile Ansible, which a new .venv has only as source. The first playbook reports any failure."""
+    home = lab.directory / "warm-up"
+    environment = create_home(home, has_collection=False)
+    command = ["ansible", "localhost", "-m", "debug"]
+    subprocess.run(command, cwd=home, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+
+
+def demo(lab: Lab, progress: Progress, background: ThreadPoolExecutor) -> None:
+    """Run all parts of the demo. `background` works during the server's download and its first election."""
     OUTPUT.mkdir(parents=True)
+    bucket = background.submit(lambda: lab.moto.create_bucket(BUCKET))
+    background.submit(warm_up_ansible, lab)
+    agent_program = background.submit(zipapp.build, sys.executable)
+    progress.line(f"This demo runs {server(progress=progress.note).description}")
+    progress.line("Another server: make demo VAULT_BIN=/path/to/vault-or-bao. All output of Ansible: make demo V=1.")
     progress.part("Start a cluster that has secrets, but no backup")
     with progress.task("Start a simulated S3 (moto), and three nodes with TLS, Raft and a Shamir seal"):
-        with ThreadPoolExecutor() as pool:
-            s3 = pool.submit(lambda: lab.moto.create_bucket(BUCKET))
-            cluster = lab.cluster("prod", awskms=False)
-            cluster.initialize(wait_voters=False)
-            s3.result()
+        cluster = lab.cluster("prod", awskms=False, start=False)
+        cluster.start_for_manual_join()
+        cluster.initialize(wait_voters=False, join=True)
+        bucket.result()
         # By default, a new node must be healthy for 10 s before it votes. The snapshot includes this setting.
         cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
         seeded, root_token, operator = seed(cluster, None), cluster.root_token, Operator(lab, progress, cluster)
@@ -180,14 +197,16 @@ def demo(lab: Lab, progress: Progress) -> None:
     operator.protect()
     progress.note("On real hosts, that one command also installs the agent, takes a snapshot and proves it.")
     progress.note("The demo has no systemd, so it starts the agents itself.")
-    with operator.create_agents() as agents:
+    with operator.create_agents(agent_program.result()) as agents:
         with progress.task("Start `custodes raft-log` beside each node, and prove the log archive"):
             agents.leader.run("raft-log", "--prove")
         with progress.task(f"Write {LATE_SECRET}"):
             cluster.client().secrets.kv.v2.create_or_update_secret(LATE_SECRET.removeprefix("secret/"), seeded.value)
         written_at = time.time()
-        show(progress, operator.assess_in_kit(), "survives")
-        progress.note("The assessment's page has the command that closes each of these gaps.")
+        rows = operator.assess_in_kit()
+        progress.note("The demo's bucket is on this machine, and has no Object Lock, so some gaps remain.")
+        progress.note("The assessment's page has the command that closes each gap.")
+        show(progress, rows, "survives")
         agents.wait_archived(until=written_at)
         archived_until = max(agent.read_metric("complete_until") for agent in agents.by_node.values())
     at_risk = time.time() - archived_until
@@ -215,15 +234,11 @@ def main(arguments: list[str]) -> int:
     progress = Progress(PARTS, verbose=parser.parse_args(arguments).verbose)
     # If the demo fails, the page of an earlier run must not remain.
     shutil.rmtree(OUTPUT, ignore_errors=True)
+    tempfile.tempdir = memory_tmpdir().get("TMPDIR")
     try:
-        vault_server = server(progress=progress.note)
-        progress.line(f"This demo runs {vault_server.description}")
-        progress.line(
-            "Another server: make demo VAULT_BIN=/path/to/vault-or-bao. All output of Ansible: make demo V=1."
-        )
-        with Lab() as lab:
+        with Lab() as lab, ThreadPoolExecutor(1) as background:
             try:
-                demo(lab, progress)
+                demo(lab, progress, background)
             except LabError as error:
                 raise LabError(f"{error}\n{lab.logs('make demo')}") from error
     except LabError as error:

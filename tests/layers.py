@@ -32,6 +32,7 @@ from lab.binaries import missing_vault
 from lab.cache import cache_directory
 from lab.debian import missing_sandbox
 from lab.hosts import missing_hosts
+from lab.memory import memory_tmpdir
 from tools.layer_results import HEADER, LOGS, Outcome, format_progress, format_result, format_total
 
 TESTS = Path(__file__).resolve().parent
@@ -75,8 +76,6 @@ FAILOVER = "tests/sites/test_smallest_estate.py"
 
 SCENARIO_LAYERS = {"default": "molecule-vault", "protect": "molecule-vault", "monitoring": "molecule-alerts"}
 """The longest Molecule scenarios have their own layers, so that they run beside the others."""
-
-MEMORY_DIRECTORY, MIN_FREE_BYTES = "/dev/shm", 8 << 30
 
 STOP_GRACE = 20.0
 """Seconds between the signals SIGINT, SIGTERM and SIGKILL to a layer that has to stop."""
@@ -326,15 +325,6 @@ def _write(outcome: Outcome, line: str, log: TextIO | None) -> None:
     print(line, file=log, flush=True)
 
 
-def _memory_tmpdir() -> dict[str, str]:
-    """Return TMPDIR for a file system in memory, where fsync is free. Return nothing if there is no usable one."""
-    if "TMPDIR" in os.environ or not os.access(MEMORY_DIRECTORY, os.W_OK):
-        return {}
-    status = os.statvfs(MEMORY_DIRECTORY)
-    is_usable = status.f_bavail * status.f_frsize >= MIN_FREE_BYTES and not status.f_flag & os.ST_NOEXEC
-    return {"TMPDIR": MEMORY_DIRECTORY} if is_usable else {}
-
-
 def _start(layer: str, command: Command, *, in_lane: bool) -> tuple[subprocess.Popen[str], int]:
     """Start a command. Return the process, and a descriptor that gives its CPU seconds after its end."""
     environment = {
@@ -351,7 +341,7 @@ def _start(layer: str, command: Command, *, in_lane: bool) -> tuple[subprocess.P
         # Keeps the files of the tools out of the developer's ~/.ansible.
         "ANSIBLE_HOME": str(ROOT / ".venv" / "ansible-home"),
         "LAB_PORT_RANGE": str(PORT_RANGES.get(layer, 10)),
-        **(_memory_tmpdir() if layer in PYTEST_LAYERS else {}),
+        **(memory_tmpdir() if layer in PYTEST_LAYERS else {}),
         **({"LAB_SERVER": SERVERS[layer]} if layer in SERVERS else {}),
         **({"LAB_EXTRA": LAB_EXTRA[layer]} if layer in LAB_EXTRA else {}),
     }

@@ -117,11 +117,11 @@ class Agent(Server):
 class Agents:
     """Context manager that runs the services, and kills them at its end. `store` needs the option `log_key`."""
 
-    def __init__(self, cluster, login, store, rpo=10, **config):
+    def __init__(self, cluster, login, store, rpo=10, program=None, **config):
         self._cluster = cluster
         directory = cluster.directory / f"agents-{secrets.token_hex(4)}"
         directory.mkdir(mode=0o700)
-        zipapp.write(directory / "custodes", zipapp.build(sys.executable, compiled=False))
+        zipapp.write(directory / "custodes", program or zipapp.build(sys.executable, compiled=False))
         self.by_node = {}
         for node in cluster.nodes:
             own = {

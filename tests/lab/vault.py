@@ -16,7 +16,7 @@ import ssl
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -205,21 +205,16 @@ class VaultCluster:
                 node.launch()
             _run_in_parallel(self.nodes, VaultNode.wait_ready)
 
-    @contextmanager
-    def _avoid_init_deadlock(self) -> Iterator[None]:
+    def start_for_manual_join(self) -> None:
+        """Start the nodes without retry_join, which waits twice for 2 s. Then call `initialize` with `join`."""
+        with _without_retry_join(self.nodes):
+            self.start()
+
+    def _avoid_init_deadlock(self) -> AbstractContextManager[None]:
         """Let the first node of an empty OpenBao cluster start without retry_join (docs/reference/limitations.md)."""
         if self.server.product == "Vault" or len(self.nodes) == 1 or any(node.data.exists() for node in self.nodes):
-            yield
-            return
-        file = self.nodes[0].config_file
-        original = file.read_text()
-        config = json.loads(original)
-        config["storage"]["raft"].pop("retry_join", None)
-        file.write_text(json.dumps(config))
-        try:
-            yield
-        finally:
-            file.write_text(original)
+            return nullcontext()
+        return _without_retry_join(self.nodes[:1])
 
     def command(self, node: VaultNode, verb: str) -> str:
         """Return a shell command that replaces ``systemctl stop vault`` (or ``start``) on the host of the node."""
@@ -250,11 +245,11 @@ class VaultCluster:
         """Stop all nodes gracefully. Their data is kept."""
         _run_in_parallel(self.nodes, VaultNode.stop)
 
-    def initialize(self, *, shares: int = 3, threshold: int = 2, wait_voters: bool = True) -> None:
+    def initialize(self, *, shares: int = 3, threshold: int = 2, wait_voters: bool = True, join: bool = False) -> None:
         """Initialize the first node, unseal all nodes, and store the root token and the unseal or recovery keys.
 
         If `wait_voters` is true, wait until every node is a raft voter, which takes about 10 s for a new node. Before
-        that, the cluster does not tolerate the loss of a node.
+        that, the cluster does not tolerate the loss of a node. With `join`, the other nodes get a request to join.
         """
         kind = "recovery" if self.auto_unseal else "secret"
         numbers = {f"{kind}_shares": shares, f"{kind}_threshold": threshold}
@@ -263,11 +258,21 @@ class VaultCluster:
         self.keys = response.get("recovery_keys" if self.auto_unseal else "keys") or []
         self.threshold = threshold
         write_private(self.root_token_file, self.root_token.encode())
+        if join:
+            self._join_first_node()
         if not self.auto_unseal:
             self.unseal_all()
         self.wait_ready_all()
         if wait_voters:
             self.wait_voters()
+
+    def _join_first_node(self) -> None:
+        first, *others = self.nodes
+        if not self.auto_unseal:
+            first.client().sys.submit_unseal_keys(self.keys)
+        self.wait_active()
+        for node in others:
+            node.client().sys.join_raft_cluster(first.address, leader_ca_cert=self.ca_file.read_text())
 
     def unseal_all(self, keys: Sequence[str] = ()) -> None:
         """Unseal all sealed nodes with these keys, or with the keys of the cluster."""
@@ -403,6 +408,20 @@ class VaultCluster:
 def audit_stanza(directory: Path) -> list[dict[str, Any]]:
     """Return OpenBao's `audit` setting for a device that writes audit.log in this directory."""
     return [{"file": {"main": {"description": "lab", "options": {"file_path": str(directory / "audit.log")}}}}]
+
+
+@contextmanager
+def _without_retry_join(nodes: Sequence[VaultNode]) -> Iterator[None]:
+    originals = {node.config_file: node.config_file.read_text() for node in nodes}
+    for file, original in originals.items():
+        config = json.loads(original)
+        config["storage"]["raft"].pop("retry_join", None)
+        file.write_text(json.dumps(config))
+    try:
+        yield
+    finally:
+        for file, original in originals.items():
+            file.write_text(original)
 
 
 def _seal_status(node: VaultNode) -> dict[str, Any]:
