@@ -4,9 +4,11 @@
 """Test that a restore with a cloud KMS is forced only if the server refuses it otherwise. moto simulates the KMS."""
 
 from dataclasses import replace
+from datetime import datetime
 
 import pytest
 from lab import Lab
+from lab.backup import rekey
 from lab.playbook import make_origin
 from lab.recovery import Recovery
 
@@ -40,3 +42,18 @@ def test_token_that_may_only_force_a_restore_replaces_a_live_cluster(lab, tmp_pa
     token = client.auth.token.create(policies=["replace"])["auth"]["client_token"]
     finished = Recovery.of(origin, tmp_path, confirm="force-only", target_token=token).run()
     assert (finished.rc, finished.details("forced")[-1:]) == (0, [True]), finished.output
+    assert finished.details("has_other_keys") == [False]
+
+
+@pytest.mark.extra
+def test_a_rollback_reports_a_later_rekey_and_its_whole_loss(lab, tmp_path, request):
+    origin = make_origin(lab, "rolled-back", nodes=1, database=False)
+    request.addfinalizer(origin.cluster.destroy)
+    recovery = Recovery.of(origin, tmp_path, target_token=origin.root_token)
+    assert recovery.run().rc == 2
+    rekey(origin.cluster.client(), origin.keys, is_openbao=False)
+    rekeyed_at = datetime.now().astimezone()
+    finished = recovery.run(confirm="rolled-back")
+    assert (finished.rc, "rekey again" in finished.flat_output) == (0, True), finished.output
+    taken_at = datetime.fromisoformat(finished.record["snapshot"]["taken_at"])
+    assert finished.record["rpo_seconds"] >= (rekeyed_at - taken_at).total_seconds()

@@ -226,3 +226,21 @@ class TestMarkdown:
 def test_the_review_is_not_advised_without_an_audit_device(dependencies, is_advised) -> None:
     record = make_record(snapshot={**DATA["snapshot"], "manifest": {"dependencies": dependencies}})
     assert ("review-lost-window.yml" in "".join(summary_lines(record))) is is_advised
+
+
+def make_rollback(replaced="prod-id", **detail):
+    safety = {**STEP, "name": "Safety snapshot", "started_at": "2026-11-24T03:00:40+00:00", "detail": detail}
+    snapshot = {**DATA["snapshot"], "manifest": {"cluster_id": "prod-id"}}
+    return make_record(rpo_objective=3610, steps=[safety], snapshot=snapshot, replaced_cluster_id=replaced)
+
+
+@pytest.mark.parametrize(("replaced", "loss", "is_met"), [("prod-id", 3641.25, False), ("another-id", 3600, True)])
+def test_a_rollback_also_loses_the_writes_during_the_wait_for_its_confirmation(replaced, loss, is_met):
+    record = make_rollback(replaced)
+    assert (record["rpo_seconds"], record["rpo_met"]) == (loss, is_met)
+
+
+@pytest.mark.parametrize("has_other_keys", [True, False])
+def test_a_rollback_across_a_rekey_says_which_shares_are_valid(has_other_keys):
+    lines = summary_lines(make_rollback(has_other_keys=has_other_keys))
+    assert any("rekey" in line for line in lines) is has_other_keys

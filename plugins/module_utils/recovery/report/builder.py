@@ -18,7 +18,7 @@ from ...snapshot.manifest import known_product
 from ...vault.products import VAULT, name_product
 from ..engine.facts import PostcheckResult
 from ..engine.journal import Journal
-from .record import CHOICE_STEP, RECORD_FORMAT, RECOVERED, RecoveryRecord, Step
+from .record import CHOICE_STEP, RECORD_FORMAT, RECOVERED, SAFETY_STEP, RecoveryRecord, Step
 
 
 @dataclass(frozen=True)
@@ -61,8 +61,7 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     late = (now - started).total_seconds() > run_result.objective
     moment = get_moment(snapshot)
     failover = data.get("failover") or {}
-    # The old site of a failover can accept writes until the fence.
-    last_write = datetime.fromisoformat(failover.get("fenced_at") or data["started_at"])
+    last_write = _find_last_write(data, snapshot)
     rpo = _measure_age(datetime.fromisoformat(moment), last_write, data["steps"]) if moment else None
     # A planned failover takes its snapshot after the last write.
     rpo = 0.0 if failover.get("stopping") else rpo
@@ -146,13 +145,30 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     return record
 
 
+def _find_last_write(journal: Mapping[str, Any], snapshot: ChosenSnapshot) -> datetime:
+    """Return the time until which the source cluster may have accepted writes."""
+    if fenced_at := (journal.get("failover") or {}).get("fenced_at"):
+        return datetime.fromisoformat(fenced_at)
+    # A cluster that is rolled back serves its clients until the restore, which follows the safety snapshot.
+    safety_steps = [step for step in journal["steps"] if step["name"] == SAFETY_STEP]
+    source_id = (snapshot.get("manifest") or {}).get("cluster_id")
+    may_replace_source = not source_id or source_id == journal.get("replaced_cluster_id")
+    if safety_steps and may_replace_source:
+        return _get_end(safety_steps[-1])
+    return datetime.fromisoformat(journal["started_at"])
+
+
+def _get_end(step: Step) -> datetime:
+    return datetime.fromisoformat(step["started_at"]) + timedelta(seconds=step["seconds"])
+
+
 def _measure_age(moment: datetime, last_write: datetime, steps: list[Step]) -> float | None:
     """Return the age of the restored data in seconds, or None if it was dated in the future when it was chosen."""
     if moment <= last_write:
         return (last_write - moment).total_seconds()
     # The source has stored more data since the first run began, so its writes did not end then.
     for step in steps:
-        ended_at = datetime.fromisoformat(step["started_at"]) + timedelta(seconds=step["seconds"])
+        ended_at = _get_end(step)
         if step["name"] == CHOICE_STEP and moment <= ended_at:
             return (ended_at - moment).total_seconds()
     return None

@@ -19,6 +19,7 @@ RECORD_FORMAT = 1
 
 # Names of the steps that the reports look for.
 CHOICE_STEP = "Choose the snapshot"
+SAFETY_STEP = "Safety snapshot"
 CANARY_STEP = "Read the canaries on every node"
 REDUNDANCY_STEP = "Tolerates the loss of a node"
 CERTIFICATE_STEP = "Install certificates of the cluster's own PKI"

@@ -20,6 +20,10 @@ BEGIN_RESTORE = "Begin the restore"
 CAUTION = "Caution"
 VALID_AGAIN = "Access that was withdrawn after the recovered state is valid again."
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
+_OTHER_KEYS = (
+    "The replaced data had other keys. The cluster now needs the key shares from the time of the snapshot. "
+    "If a rekey had withdrawn those shares, rekey again. Keep the replaced cluster's shares for its safety snapshot."
+)
 _BEFORE_COMMAND = (
     "This command restores it, and discards the writes since this recovery. Put other options before its -e:"
 )
@@ -276,6 +280,8 @@ def iter_rows(record: RecoveryRecord) -> Iterator[Row]:
     yield from (Row("Not checked", subject, CAUTION) for subject in record["postcheck"]["unchecked"])
     if is_recovered and snapshot["path"] and not is_lossless(record):
         yield Row("Security", f"{VALID_AGAIN} {advise(record)}")
+    if is_recovered and any(step["detail"].get("has_other_keys") for step in record["steps"]):
+        yield Row("Key shares", _OTHER_KEYS, CAUTION)
     if record["safety_snapshot"]:
         yield Row("Safety snapshot of the replaced cluster", record["safety_snapshot"], "Saved")
     yield from (Row("Safety snapshot of another run", path, "Saved") for path in list_other_safety_snapshots(record))

@@ -25,6 +25,7 @@ from ...vault.cluster import read_cluster, wait_for
 from ..common.address_check import check_addresses
 from ..engine.context import Context
 from ..engine.journal import INIT_FILE, check_lock
+from ..report.record import SAFETY_STEP
 from ..report.summary import BEGIN_RESTORE
 from .marker import create_marker
 from .plan import INITIALIZE, REPLACE
@@ -118,13 +119,15 @@ def take_safety_snapshot(context: Context) -> None:
                 f"cluster is {state.get('safety_snapshot', 'not taken yet')}."
             )
         snapshot = take_snapshot(context.client(_get_leader(context), token), context.directory, _UPLOAD_SECONDS)
-    context.journal.get(RestoreRun).safety_key_generation = snapshot.info.passport["key_generation"]
+    generation = snapshot.info.passport["key_generation"]
+    context.journal.get(RestoreRun).safety_key_generation = generation
     # If a previous run started a restore, the original data may exist only in the safety snapshot of that run.
     earlier = state.get("safety_snapshot") if state.get("restore") or state.get("keeps_safety_snapshot") else None
     context.record(
-        "Safety snapshot",
+        SAFETY_STEP,
         {"safety_snapshot": earlier or str(snapshot.path), "keeps_safety_snapshot": bool(earlier)},
         safety_snapshot=str(snapshot.path),
+        has_other_keys=generation != get_passport(state["chosen"])["key_generation"],
     )
 
 
