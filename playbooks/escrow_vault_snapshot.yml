@@ -69,7 +69,7 @@
   vars:
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
     __vault_escrow_entered_shares: "{{ hostvars['localhost'].__vault_escrow_prompt.user_input | default('') | custodes.security_dr.key_shares('the answer') }}"
-    __vault_escrow_remote: "{{ inventory_hostname != 'localhost' }}"
+    __vault_escrow_remote: "{{ inventory_hostname != hostvars['localhost'].inventory_hostname }}"
     __vault_escrow_paths:
       vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
       work_directory: "{{ vault_escrow_work_directory | default('') }}"
@@ -126,7 +126,7 @@
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"
             seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
-            stores: "{{ vault_escrow_stores | custodes.security_dr.stores('vault_escrow_stores', controller=inventory_hostname == 'localhost') }}"
+            stores: "{{ vault_escrow_stores | custodes.security_dr.stores('vault_escrow_stores', controller=not __vault_escrow_remote) }}"
             canaries: "{{ vault_escrow_canaries | default([]) }}"
             must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
             vault_binary: "{{ __vault_escrow_node.vault_binary }}"

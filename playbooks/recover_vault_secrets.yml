@@ -44,17 +44,18 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
+    __vault_secrets_is_local: "{{ inventory_hostname == hostvars['localhost'].inventory_hostname }}"
     __vault_secrets_configured: >-
-      {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=inventory_hostname == 'localhost')
-      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=inventory_hostname == 'localhost')
-      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=inventory_hostname == 'localhost') }}
+      {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=__vault_secrets_is_local)
+      or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=__vault_secrets_is_local)
+      or vault_store | default([]) | custodes.security_dr.stores('vault_store', controller=__vault_secrets_is_local) }}
     __vault_secrets_source: >-
       {{ vault_secrets_snapshot | default(vault_secrets_since) | default('latest')
-      | custodes.security_dr.snapshot_source('vault_secrets_snapshot', __vault_secrets_configured, controller=inventory_hostname == 'localhost') }}
+      | custodes.security_dr.snapshot_source('vault_secrets_snapshot', __vault_secrets_configured, controller=__vault_secrets_is_local) }}
     __vault_secrets_stores: "{{ __vault_secrets_source.stores }}"
     __vault_secrets_node: "{{ vault_secrets_node | default({}) }}"
     __vault_secrets_directory: >-
-      {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if inventory_hostname == 'localhost'
+      {{ vault_secrets_directory | default('~/vault-secrets-recovery') | custodes.security_dr.controller_path if __vault_secrets_is_local
       else vault_secrets_directory | default('~/vault-secrets-recovery') }}
     __vault_secrets_live: >-
       {{ vault_secrets_vault | default({}) | combine(__vault_pod_route | default({}))
@@ -70,7 +71,7 @@
     __vault_secrets_files: "{{ __vault_sandbox.secrets_directory | default(__vault_secrets_directory) }}"
     __vault_secrets_place: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
     __vault_secrets_defaults: >-
-      {{ __vault_secrets_options | custodes.security_dr.controller_connection if inventory_hostname == 'localhost' else __vault_secrets_options }}
+      {{ __vault_secrets_options | custodes.security_dr.controller_connection if __vault_secrets_is_local else __vault_secrets_options }}
   tasks:
     - name: Rescue secrets without a cluster
       when: vault_secrets_to is defined

@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
     read_certificates,
     select_cluster,
@@ -63,7 +63,7 @@ class ActionModule(Action):
                 )
                 return {"changed": False, "host": _choose_host(place, given["hosts"])}
             settings = reader.read(AssessmentSettings)
-            if variables["inventory_hostname"] != "localhost":
+            if not is_controller(variables):
                 settings = replace(settings, kubernetes="")
             if is_listing:
                 return {"changed": False, **self._list_alertmanagers(settings, variables)}
@@ -79,8 +79,7 @@ class ActionModule(Action):
 
     def _list_alertmanagers(self, settings: AssessmentSettings, variables: dict[str, Any]) -> dict[str, Any]:
         """Return the addresses for the delivery test, and the CA file on the host of this task."""
-        is_controller = variables["inventory_hostname"] == "localhost"
-        ca_cert = controller_path(settings.ca_cert) if is_controller else settings.rules_ca_cert
+        ca_cert = controller_path(settings.ca_cert) if is_controller(variables) else settings.rules_ca_cert
         if settings.alertmanager:
             # The playbook shows the addresses. The client refuses one that contains a password.
             urls = [Http(url, server_name="Alertmanager").url for url in settings.alertmanager]

@@ -40,7 +40,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import restore_input
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
     hide,
@@ -110,7 +110,7 @@ def _read_wish(variables: Options) -> tuple[list[str], Path]:
 
 
 def _read_node(task_vars: Options, variables: Options) -> NodeOptions:
-    if task_vars["inventory_hostname"] != "localhost":
+    if not is_controller(task_vars):
         raise ConfigError("vault_secrets_to works only on the controller. Add -e vault_secrets_host=localhost.")
     options = dict(variables.get("vault_secrets_node", {}))
     options["vault_binary"] = variables.get("vault_binary") or options.get("vault_binary")

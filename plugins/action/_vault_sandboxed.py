@@ -43,7 +43,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_sha
     drop_repeated,
     find_key_shares,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender, explain_obstacle
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
@@ -80,7 +80,7 @@ class ActionModule(Action):
         args, variables = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1]), task_vars or {}
         module, given = args["module"], {**args["defaults"], **args["options"]}
         host = to_plain(variables.get("__vault_sandbox", {}).get("host"))
-        is_default_place = host or variables["inventory_hostname"] == "localhost"
+        is_default_place = host or is_controller(variables)
         needs_node = module != "vault_snapshot_diff_info" or given.get("depth") == "objects"
         try:
             lender = Lender.find(variables) if is_default_place and needs_node else None

@@ -120,3 +120,8 @@ def without_verbosity() -> Iterator[None]:
         yield
     finally:
         vars(display).update(levels)
+
+
+def is_controller(task_vars: Mapping[str, Any]) -> bool:
+    """Return whether the task's host is localhost. Ansible gives that role to an inventory's 127.0.0.1 or ::1."""
+    return bool(task_vars["inventory_hostname"] == task_vars["hostvars"]["localhost"]["inventory_hostname"])

@@ -113,3 +113,9 @@ def test_ctrl_c_leaves_no_data(lost, tmp_path):
     os.kill(run.pid, signal.SIGINT)
     assert run.finish().rc
     wait_for("its files are removed", lambda: not (tmp_path / "work/node").exists())
+
+
+def test_an_inventory_can_call_the_controller_by_its_address(lost, tmp_path):
+    (tmp_path / "hosts").write_text("[vault]\n127.0.0.1 ansible_connection=local\n")
+    run = rescue(lost, tmp_path, PATH, "-i", str(tmp_path / "hosts"))
+    assert run.values == {PATH: VALUE}, run.output
