@@ -148,7 +148,13 @@ def _list_untried(request: Request, chosen: State, remaining: Sequence[State], h
         if is_peer and not state.time and not state.reason:
             yield _reject_undated(state)
         elif prefers_manifests and is_newer and not state.has_manifest:
-            yield state.reject(Reason.NO_MANIFEST, _NO_MANIFEST, state.name)
+            yield _reject_foreign(state)
+
+
+def _reject_foreign(state: State) -> State:
+    if state.is_empty:
+        return _reject_undated(state)
+    return state.reject(Reason.NO_MANIFEST, _NO_MANIFEST, state.name)
 
 
 def _reject_undated(state: State) -> State:

@@ -242,3 +242,13 @@ def test_only_the_agent_for_pods_does_without_the_log_and_says_so(cluster, monke
         cluster.fetch()
     monkeypatch.setattr(edition, "READS_LOG", False)
     assert list_reasons(cluster.fetch()) == ["log_unusable"]
+
+
+def test_the_empty_file_of_a_failed_job_is_named_but_not_offered(tmp_path):
+    cluster = Cluster(tmp_path / "store")
+    cluster.back_up(named=False)
+    later = datetime.fromtimestamp(cluster.time + 5, timezone.utc)
+    empty = tmp_path / "store" / f"prod-{later:%Y%m%dT%H%M%SZ}.snap"
+    empty.touch()
+    [passed] = list_passed(cluster.fetch())
+    assert (passed["name"], passed["request"], passed["until"]) == (empty.name, "", None)
