@@ -893,3 +893,10 @@ def test_with_auto_unseal_the_planned_restore_test_passes(lab, tmp_path):
     cluster.stop()
     assert (report["problem"], report["warnings"]) == (None, [])
     assert proof.prove(result["proof"], LocalNode, {}).is_proven
+
+
+def test_the_plan_promises_no_snapshots_without_an_agent(user):
+    user.prepare(check_mode=True, changes={"agents": []})
+    plan = "\n".join(user.said)
+    assert "Plan for" in plan
+    assert "Take snapshots" not in plan

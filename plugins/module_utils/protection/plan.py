@@ -173,8 +173,11 @@ class Plan:
         if roles := self.protection.missing_roles:
             yield f"Issue a secret ID for the login {', and for '.join(roles)}"
         labels = [store.label for store in stores]
-        where = ", ".join(host.name for host in run.agents) or "a CronJob"
-        yield f"Take snapshots on {where} into {', '.join(labels)} {self._describe_schedule()}"
+        if run.agents or run.is_in_pods:
+            where = ", ".join(host.name for host in run.agents) or "a CronJob"
+            yield f"Take snapshots on {where} into {', '.join(labels)} {self._describe_schedule()}"
+        else:
+            yield f"Schedule no snapshots into {', '.join(labels)}, because no host gets the agent"
         yield from self.answers.target.iter_steps(runs_job=verifies)
         yield from log_archive.describe(run, proves=verifies)
         if self.answers.heartbeat_url:
