@@ -59,7 +59,8 @@ command again. It continues where it stopped.
 ### Recover an earlier state
 
 A recovery restores the newest data. For exactly the second newest snapshot, add
-`-e vault_recovery_snapshot=previous`.
+`-e vault_recovery_snapshot=previous`. For the last backup before a time, add
+`-e vault_recovery_snapshot=2027-01-04T14:03:06Z`.
 {log}
 ### Other addresses
 
@@ -96,8 +97,8 @@ Run `protect-vault.yml` after a change of the Vault version, the nodes, the stor
 and reports when you must replace your copies. Put your own variables in `group_vars/all/local.yml`, which it keeps.
 """
 _SANDBOX = """\
-`prove-vault.yml` and the restore of a deleted secret ask for key shares. They restore a snapshot in a sandbox, which is
-a temporary Vault server that cannot reach your cluster or your databases.
+`prove-vault.yml` and the restore of a deleted secret to the running cluster ask for key shares. They restore a snapshot
+in a sandbox, which is a temporary Vault server that cannot reach your cluster or your databases.
 """
 _HOST_SANDBOX = f"""{_SANDBOX}\
 The sandbox runs on this machine if it has Linux, bubblewrap with namespaces, and `vault` or `bao`. Otherwise, it runs
@@ -106,7 +107,7 @@ on one of your hosts, such as a standby node.
 The restore of a secret and `review-lost-window.yml` connect to the first node. If that node is down, add
 `-e vault_kit_url=https://NODE:8200`."""
 _POD_SANDBOX = f"{_SANDBOX}The sandbox needs Linux with bubblewrap."
-_RESCUE_WITH_SHAMIR = "For KV secrets, this needs no sandbox, no Vault binary, no root access and no Linux."
+_RESCUE_WITH_SHAMIR = "Reading a KV secret into a file needs no sandbox, no Vault binary, no root access and no Linux."
 _RESCUE_WITH_KMS = """\
 Recovery keys decrypt a backup only if the store has an escrow snapshot: a copy of a snapshot that they can unseal.
 protect_vault makes that copy if you give it the recovery keys. For KV secrets, you then need no Vault binary, no root
@@ -115,7 +116,7 @@ also need root."""
 _LOG = """\
 
 The store also has Vault's Raft log, with the writes between the snapshots. By default, a recovery applies that log up
-to its last second. To stop at an earlier time, add `-e vault_recovery_snapshot=2027-01-04T14:03:06Z`.
+to its last second. If you give a time, the recovery stops at that second.
 `ansible-playbook list-vault-snapshots.yml` shows the periods that you can recover.
 """
 _ONTO_NODES = """\
@@ -350,7 +351,8 @@ def _list_needs(content: Content, saved: SavedServers, namespace: SavedNamespace
 
 def _describe_audit_logs(content: Content) -> str:
     text = (
-        "`review-lost-window.yml` finds the lost changes in the old nodes' audit logs, in the directory `audit-logs`."
+        "`review-lost-window.yml` finds the lost changes in the old nodes' audit logs.\n"
+        "It reads them from a directory `audit-logs`, which you create in this kit."
     )
     paths = content.request.audit_logs
     if not (paths and content.hosts):
