@@ -46,7 +46,12 @@ def follow_exporter(desired: DesiredState, host: Host) -> tuple[DesiredState, li
 
 def _read_earlier_choice(desired: DesiredState, host: Host) -> str:
     was_redirected = _SETTING.encode() in host.read(f"{UNITS_DIRECTORY}/{desired.service}")
-    metrics_file = host.read_config(desired.config_file).get("metrics_file")
+    config = host.read_config(desired.config_file)
+    if not was_redirected and desired.command == "detect" and config.get("state_directory"):
+        # Release 1.3 records its choice in this file instead of the unit.
+        record = host.read_config(f"{config['state_directory']}/installed.json")
+        was_redirected = bool(record.get("other_directory"))
+    metrics_file = config.get("metrics_file")
     return os.path.dirname(metrics_file) if was_redirected and metrics_file else exporter.DEFAULT_DIRECTORY
 
 

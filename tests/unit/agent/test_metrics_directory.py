@@ -6,6 +6,7 @@
 import json
 import os
 import shutil
+from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_service, zipapp
@@ -13,6 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.metrics_directory import follow_exporter
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.service import Service
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.exporter import DEFAULT_DIRECTORY
+from tools.checkout import ROOT
 from unit.agent.fake_host import SERVICE, UNITS, FakeHost
 from unit.detection.tree import Tree
 from unit.protection import estate as simulation
@@ -60,6 +62,23 @@ def test_an_installed_service_follows_the_exporter_and_stays_while_it_is_down(in
         directory, outcome = install(read)
         assert (directory, outcome.changes, outcome.warnings) == (COMMUNITY, [], [])
     assert install(DEFAULT_DIRECTORY)[0] == DEFAULT_DIRECTORY
+
+
+def test_the_directory_that_a_release_has_found_stays_while_the_exporter_is_down(tmp_path):
+    """deploy_host_detection of 32a75d5d wrote the samples on a host with a real node_exporter. Nothing was replaced."""
+    samples, service = ROOT / "tests/released/32a75d5d/found_exporter", "custodes-detection.service"
+    for path in (
+        "/etc/custodes/detect.json",
+        "/var/lib/custodes/detection/installed.json",
+        f"/etc/systemd/system/{service}",
+    ):
+        Tree(tmp_path).file(path, (samples / Path(path).name).read_text())
+    old = json.loads((samples / "detect.json").read_text())
+    config = {**old, "metrics_file": f"{DEFAULT_DIRECTORY}/host_detection.prom"}
+    desired = DesiredState("detect", "", None, config, {}, {service: "[Service]\n", "custodes-detection.timer": ""})
+    upgraded, warnings = follow_exporter(desired, Host(str(tmp_path)))
+    assert (upgraded.config, warnings) == (old, [])
+    assert f"\nReadWritePaths=-{COMMUNITY}\n" in upgraded.units[service]
 
 
 @pytest.mark.parametrize("setting", ["/srv/own", ""])
