@@ -7,7 +7,8 @@ The stores and the states are from the module vault_snapshot_backup with a real 
 from `cluster_lock.lock_store`, `restore_test.job._publish` and `configuration.snapshots.save`.
 Those of 06d71445 are from its backup, standby and restore test, with a simulated Vault. The standby has staged a plain
 and an encrypted snapshot. The key of the latter is that of the configuration snapshot.
-Those of e9f57ceb are from protect_vault and its timers, with a real Vault. Those of 2a401dbb are too, with OpenBao.
+Those of e9f57ceb are from protect_vault and its timers, with a real Vault.
+Those of 2a401dbb and 32a75d5d are too, with OpenBao.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ from unit.backup.test_sites import estate  # noqa: F401
 from unit.modules.runner import Runner
 
 RELEASED = Path(__file__).parents[2] / "released"
-each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "e9f57ceb", "2a401dbb"])
+each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "e9f57ceb", "2a401dbb", "32a75d5d"])
 
 
 def copy(commit, kind, tmp_path):
@@ -65,7 +66,7 @@ def make_newer(directory, pattern):
     path.write_text(json.dumps({**json.loads(path.read_text()), "format": 2}))
 
 
-@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445", "e9f57ceb", "2a401dbb"])
+@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445", "e9f57ceb", "2a401dbb", "32a75d5d"])
 def test_snapshot_is_fetched_with_its_manifest(capsys, tmp_path, commit):
     store = copy(commit, "snapshot_store", tmp_path)
     fetch = Runner(capsys, "vault_snapshot_fetch", stores=[options(store)], dest=str(tmp_path))
@@ -137,15 +138,17 @@ def test_a_newer_state_fails_the_run_and_is_kept(world):  # noqa: F811
     assert ((directory / "state.json").read_text(), world.store("a").changes()) == ('{"format": 2}', [])
 
 
-@pytest.mark.parametrize("commit", ["38bdca7f", "06d71445", "e9f57ceb"])
+@pytest.mark.parametrize("commit", ["38bdca7f", "06d71445", "e9f57ceb", "32a75d5d"])
 def test_result_of_a_restore_test(capsys, tmp_path, commit):
     store = copy(commit, "snapshot_store", tmp_path)
     info = Runner(capsys, "vault_snapshot_store_info", stores=[options(store)])
-    stored = json.loads(next(store.glob("*.restore-test.*")).read_text())
+    [file] = store.glob("*.restore-test.*")
+    stored = json.loads(file.read_text())
+    tested = [one["name"] for one in info()["snapshots"]].index(file.stem.replace(".restore-test", ""))
     stored.pop("format", None)
-    assert info()["snapshots"][-1]["restore_test"] == {**stored, "problem": stored["problem"] or ""}
+    assert info()["snapshots"][tested]["restore_test"] == {**stored, "problem": stored["problem"] or ""}
     make_newer(store, "*.restore-test.*")
-    result = info()["snapshots"][-1]["restore_test"]
+    result = info()["snapshots"][tested]["restore_test"]
     assert (result["result"], "format 2" in result["problem"]) == ("unknown", True)
 
 

@@ -34,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
 
 from .test_kit import STORE, Cipher, read_all
+from .test_released_kit import RELEASED
 
 PODS = {"namespace": "prod", "statefulset": "vault", "context": "old"}
 VALUES = {"config": "{{ .Release.Name }} seal-password"}
@@ -154,6 +155,19 @@ def test_unreadable_release_keeps_the_earlier_one(kit, cluster):
     assert record.describe(result.namespace, {})["versions"] == ["2.0.0"]
     assert "earlier run: Denied." in result.notes
     assert not result.changed
+
+
+def test_namespace_of_a_release_opens_whole_and_is_installed(kit, cluster):
+    """The fixture `kit` of 32a75d5d wrote the samples from its simulated objects. Nothing was replaced."""
+    for name, content in read_all(RELEASED / "32a75d5d/kubernetes").items():
+        (kit / "kubernetes" / name.removesuffix(".txt")).write_bytes(content)
+    old = json.loads((kit / namespace.FILE).read_text())
+    assert old.items() <= {"format": 1, **vars(namespace.read_namespace(kit))}.items()
+    assert "store-secret" in namespace.read_private(kit / namespace.SECRET, Cipher().decrypt)["stringData"].values()
+    del cluster.objects["statefulset/vault"]
+    recover(kit, typed={"install": "yes"})
+    [(_command, values, template)] = cluster.installs
+    assert (values, template) == (VALUES, b"A")
 
 
 def test_newer_format_is_not_replaced(kit):

@@ -176,9 +176,10 @@ def test_the_warning_names_the_newer_kit_and_the_difference(write, path, tmp_pat
         ({"node_ids": ["old-1.vault.test", "stopped-site"]}, True, False),
     ],
 )
-def test_a_released_kit_and_record_show_what_they_can(path, tmp_path, changes, has_key, is_old):  # noqa: F811
-    plant_sample(path, "2a401dbb")
-    store = {**as_store(copy("2a401dbb", "snapshot_store", tmp_path)), "log_key": "0" * 64 if has_key else None}
+@pytest.mark.parametrize("commit", ["2a401dbb", "32a75d5d"])
+def test_a_released_kit_and_record_show_what_they_can(path, tmp_path, commit, changes, has_key, is_old):  # noqa: F811
+    plant_sample(path, commit)
+    store = {**as_store(copy(commit, "snapshot_store", tmp_path)), "log_key": "0" * 64 if has_key else None}
     assert check_staleness([store], read_edition(path)._replace(**changes)).is_old == is_old
 
 

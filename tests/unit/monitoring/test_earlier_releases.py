@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the Alertmanager files and alert names of earlier releases.
+"""Test the Alertmanager files, alert names and annotations of earlier releases.
 
 The samples are the output of each release's alertmanager_config (one webhook in `critical`, reload=false), and of its
 role monitoring_rules (monitoring_rules_components=[host_detection]).
@@ -9,9 +9,12 @@ role monitoring_rules (monitoring_rules_components=[host_detection]).
 
 from __future__ import annotations
 
+import json
+
 import pytest
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.record import read_record
 from tools.checkout import ROOT
 from unit.modules.runner import Runner
 from unit.monitoring.test_alertmanager_files import GROUP, Site
@@ -79,3 +82,10 @@ def test_lasts_sets_the_duration(capsys, monkeypatch):
     monkeypatch.setattr(Alertmanager, "post", lambda *arguments: ends.append(arguments[-1]))
     result = Runner(capsys, "alertmanager_alert")(url="https://a.example", labels={"alertname": "A"}, lasts=7)
     assert ends == [result["sent"] + 7]
+
+
+def test_the_record_of_the_watched_workloads_opens_whole():
+    """`Record.format` of 32a75d5d wrote the sample for simulated workloads. Nothing was replaced."""
+    text = (RELEASED / "32a75d5d/watched.json").read_text()
+    record = read_record({"metadata": {"annotations": {"custodes/watched": text}}}, "stack")
+    assert json.loads(record.format()) == json.loads(text)

@@ -7,8 +7,8 @@ Each commit ran recover-vault.yml on one node and recover_vault_quorum.yml on th
 N.json is the journal after N steps. The lock of a node is from the module vault_recovery_lock, and the record of the
 lost window is from vault_lost_window_review. eaeefc41 and e99628c3 ran only the first playbook. restart_journal is from
 a second run, on a node without cluster_name, which restarts in step 7. e9f57ceb has only a record, from the kit of a
-cluster with a simulated KMS. Its paths and its operator were replaced. So were those of 2a401dbb, which has replayed
-the log of OpenBao onto a blank host.
+cluster with a simulated KMS. Its paths and its operator were replaced. So were those of 2a401dbb and 32a75d5d, which
+have replayed the log of OpenBao onto a blank host.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job as lost_window
+from ansible_collections.custodes.security_dr.plugins.module_utils.node import blank_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import lock as node_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.custom_playbook import Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
@@ -163,12 +164,13 @@ def test_recovery_resumes_before_and_after_its_restart(
     assert plan_with_a_host(start, source, tmp_path, old["snapshot"], steps=steps) == ("verify", restart)
 
 
+@pytest.mark.parametrize("commit", ["2a401dbb", "32a75d5d"])
 @pytest.mark.parametrize(("steps", "action"), [(3, "initialize"), (8, "verify")])
-def test_a_recovery_onto_blank_hosts_resumes(start, vault, tmp_path, monkeypatch, steps, action):
-    source = RELEASED / f"2a401dbb/rebuild_journal/{steps}.json"
+def test_a_recovery_onto_blank_hosts_resumes(start, vault, tmp_path, monkeypatch, commit, steps, action):
+    source = RELEASED / commit / f"rebuild_journal/{steps}.json"
     old = copy(source, tmp_path / "journal.json")
     assert Journal.load(tmp_path).data == old
-    shutil.copy(RELEASED / "2a401dbb/kit/vault-ca.pem.txt", tmp_path / "nodes-ca.pem")
+    shutil.copy(RELEASED / commit / "kit/vault-ca.pem.txt", tmp_path / "nodes-ca.pem")
     snapshot = old["chosen"]
     if action == "initialize":
         fake.node(vault, fake.URL, 501, version="2.7.2")
@@ -178,6 +180,13 @@ def test_a_recovery_onto_blank_hosts_resumes(start, vault, tmp_path, monkeypatch
         fake.node(vault, fake.URL, 200, version="2.7.2")
     assert plan_with_a_host(start, source, tmp_path, snapshot) == (action, None)
     assert Journal.load(tmp_path).state["rebuild"] == old["rebuild"]
+
+
+def test_a_rebuilt_host_belongs_to_its_recovery(tmp_path, monkeypatch):
+    old = copy(RELEASED / "32a75d5d/rebuild.json", tmp_path / "rebuild.json")
+    monkeypatch.setattr(blank_host, "MARKER", str(tmp_path / "rebuild.json"))
+    assert blank_host._read_marker() == old
+    assert blank_host._find_state({}, old["recovery_id"]) == (blank_host.HostState.BUILDING, "")
 
 
 def test_keys_that_an_earlier_recovery_did_not_create_are_kept(tmp_path):
@@ -255,7 +264,7 @@ class TestRecord:
         snapshot = last_journal(commit)["snapshot"] if commit in COMMITS else record["snapshot"]
         assert plan(vault, clock, tmp_path, snapshot, now)["action"] == "nothing"
 
-    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb", "2a401dbb"])
+    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb", "2a401dbb", "32a75d5d"])
     def test_gives_the_lost_window_unless_a_later_one_is_unreadable(self, tmp_path, commit):
         [source] = (RELEASED / commit / "recovery_record").iterdir()
         record = copy(source, tmp_path / source.name, status="failed")

@@ -1,0 +1,65 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Today's assessments keep the fields that 32a75d5d wrote.
+
+The samples are from protect_vault with a real OpenBao, and from assess_monitoring with a real Prometheus and
+Alertmanager. The path of the inventory was replaced. Today's facts are simulated.
+"""
+
+import json
+from unittest.mock import MagicMock
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import report
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.forms import Failure
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.outcomes import (
+    UNKNOWN,
+    Outcome,
+)
+from lab.reports import as_words
+from tools.checkout import ROOT
+from unit.assessment.test_assessment import DAY, assess, issuer_until
+
+SAMPLES = ROOT / "tests/released/32a75d5d"
+
+
+def load(name):
+    return json.loads((SAMPLES / name).read_text())
+
+
+def list_fields(value, prefix=""):
+    """Return the path of each key, such as rows.cases.verdict."""
+    fields = set()
+    if isinstance(value, list):
+        for item in value:
+            fields |= list_fields(item, prefix)
+    elif isinstance(value, dict):
+        for key, item in value.items():
+            fields |= {prefix + key, *list_fields(item, f"{prefix}{key}.")}
+    return fields
+
+
+def test_the_assessment_of_vault_keeps_its_fields_and_disasters():
+    old, new = load("vault-assessment.json"), assess(pki=issuer_until(DAY))
+    assert list_fields(old) <= list_fields(new)
+    assert {one["id"] for one in old["disasters"]} <= {one["id"] for one in new["disasters"]}
+
+
+def test_a_saved_assessment_of_vault_gives_a_whole_report():
+    """A playbook can pass a saved assessment to vault_assessment_report."""
+    old = load("vault-assessment.json")
+    shown = as_words(report.build_report(old))
+    texts = [one[field] for one in old["disasters"] for field in ("title", "why")]
+    texts += [one["message"] for one in old["findings"]]
+    assert [text for text in texts if text not in shown] == []
+
+
+def test_the_assessment_of_the_monitoring_keeps_its_fields_and_rows(monkeypatch):
+    judge = MagicMock(decide=lambda _failure: Outcome(UNKNOWN, "simulated"))
+    monkeypatch.setattr(job, "read_clock", lambda _api: 0)
+    monkeypatch.setattr(job, "_list_failures", lambda *_arguments: [Failure("target")])
+    monkeypatch.setattr(job, "Judge", lambda *_arguments: judge)
+    old, new = load("monitoring-assessment.json.txt"), job.assess(MagicMock(), "promtool")
+    assert list_fields(old) <= list_fields(new)
+    assert {row["id"] for row in old["rows"]} <= {row["id"] for row in new["rows"]}
