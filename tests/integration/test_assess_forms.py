@@ -152,3 +152,10 @@ def test_the_printed_rule_closes_the_row(stack, job, row):
     case = predict(stack, [job], row, "up == 0")
     expression = case.fix.partition("alert for: ")[2]
     assert predict(stack, [job], row, f"up == 0 or {expression}", duration=0).verdict == "paged"
+
+
+def test_a_restarted_node_can_keep_its_generated_name(stack):
+    sealed_while_running = "max_over_time((vault_core_unsealed == 0 and vault_core_active)[10m:10s])"
+    restarted_without_name = 'last_over_time(vault_core_unsealed{cluster=""}[1h]) == 0'
+    case = predict(stack, ["open"], SEALED, f"{sealed_while_running} or {restarted_without_name}")
+    assert (case.verdict, "restarts" in case.reason) == ("unknown", True), case

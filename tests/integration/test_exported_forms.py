@@ -47,7 +47,8 @@ def test_exported_forms(lab):
             scrape(node.port)
 
         node.start()
-        assert read_gauges() == {("unsealed", "", "0")}
+        remembers_name = vault.cluster.server.product == "Vault"
+        assert read_gauges() == {("unsealed", "GENERATED" if remembers_name else "", "0")}
         assert scrape(closed).status_code == 503
         wait_for("the end of the gauges", lambda: not read_gauges())
 
@@ -55,7 +56,8 @@ def test_exported_forms(lab):
         vault.cluster.configure(telemetry={"prometheus_retention_time": "24h", "disable_hostname": True})
         node.start()
         vault.unseal()
-        wait_for("the gauges of a leader", lambda: read_gauges() > healthy)
+        wait_for("the gauges of a leader", lambda: read_gauges() >= healthy)
         left_over = read_gauges() - healthy
+        assert bool(left_over) is not remembers_name
         vault.fail("seal")
         assert left_over < read_gauges()

@@ -3,11 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """List the forms in which Prometheus sees a sealed node.
 
-Vault and OpenBao behave alike, which tests/integration/test_exported_forms.py checks:
+tests/integration/test_exported_forms.py checks these facts on Vault and OpenBao:
 
 - A listener that needs a token for its metrics answers 503. Any other listener ignores the token, and answers 200.
 - A sealed node sets vault_core_unsealed to 0 only once. The series ends after prometheus_retention_time.
-- After a start, the node has no other gauge of its cluster. It knows the cluster's name only from cluster_name.
+- After a start, the node has no other gauge of its cluster. OpenBao then knows the cluster's name only from
+  cluster_name. Vault 1.21 also remembers a generated name.
 - A node that learns the name later keeps its series without the name, and never changes their values again.
 """
 
@@ -42,6 +43,7 @@ _NEEDS_TOKEN = Condition("listener", "the listener needs the scrape's token, whi
 _IGNORES_TOKEN = Condition("listener", "the listener has unauthenticated_metrics_access, so that the metric up stays 1")
 _WHILE_RUNNING = Condition("start", "the running node is sealed")
 _AFTER_START = Condition("start", "the node restarts and stays sealed, so that it exports other series")
+_WITHOUT_NAME = Condition("start", "the node restarts and stays sealed, so that its gauge lacks the label cluster")
 _LONG = Condition("retention", "prometheus_retention_time is long, so that the node's series stay")
 
 
@@ -94,8 +96,11 @@ def _list_forms(estate: Estate, scrapes: Sequence[View], now: float) -> list[For
         return [refused]
     retention = _find_least_retention(scrapes[0], now)
     short = Condition("retention", f"vault_core_unsealed vanishes after a prometheus_retention_time of {retention} s")
+    moments = [(_WHILE_RUNNING, _seal_running), (_AFTER_START, _start_sealed)]
+    if any(map(_has_generated_name, scrapes)):
+        moments.append((_WITHOUT_NAME, _start_without_name))
     forms = []
-    for moment, seal in ((_WHILE_RUNNING, _seal_running), (_AFTER_START, _start_sealed)):
+    for moment, seal in moments:
         for length, seconds in ((_LONG, math.inf), (short, retention)):
             effects = [effect._replace(lasts=seconds) for view in scrapes for effect in seal(view)]
             forms.append(Form(effects, [_IGNORES_TOKEN, moment, length]))
@@ -112,12 +117,22 @@ def _seal_running(view: View) -> list[Effect]:
 
 
 def _start_sealed(view: View) -> list[Effect]:
+    return change(view, {UNSEALED: set_to(0), _OF_THE_CLUSTER: end})
+
+
+def _has_generated_name(view: View) -> bool:
+    unsealed, _others = _start_sealed(view)
+    name = Matcher(view.get_exported_label("cluster"), "=~", _GENERATED_NAME.pattern)
+    return bool(view.monitor.api.query(format_selector([*unsealed.selector, name])))
+
+
+def _start_without_name(view: View) -> list[Effect]:
     def forget_name(labels: Labels) -> Labels:
         label = view.get_exported_label("cluster")
         is_generated = _GENERATED_NAME.fullmatch(labels.get(label, ""))
         return {name: value for name, value in labels.items() if name != label} if is_generated else labels
 
-    unsealed, others = change(view, {UNSEALED: set_to(0), _OF_THE_CLUSTER: end})
+    unsealed, others = _start_sealed(view)
     return [unsealed._replace(relabel=forget_name), others]
 
 
