@@ -39,7 +39,7 @@ class Estate:
         self.name = secrets.token_hex(4)
         self.ledger, self.numbers = Ledger(), itertools.count()
         self.moments, self.buckets = [], []
-        self.is_upgraded = self.is_agent_stopped = self.has_failed_proof = False
+        self.is_upgraded = self.is_agent_stopped = self.has_failed_proof = self.has_stepped_clock = False
         self.absent_since = math.inf
         self.seal = self._create_seal() if seal_type == "transit" else {}
         self.cluster = self.create_cluster("prod")

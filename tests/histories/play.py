@@ -6,7 +6,7 @@
 import os
 import time
 import traceback
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, nullcontext, suppress
 
 from lab import Lab
 from lab.processes import LabError, Server, wait_for
@@ -107,8 +107,9 @@ def _survive(estate):
     estate.mark("calm")
     estate.run_backup(estate.agent, "--accept-flagged")
     if estate.has_log:
-        estate.agent.run("raft-log", "--prove")
-        # After a step of the clock, a new chain begins with a delay, and needs a proof of its own.
+        # After a step of the clock, a new chain begins with a delay. It fails a running proof, and needs its own.
+        with suppress(LabError) if estate.has_stepped_clock else nullcontext():
+            estate.agent.run("raft-log", "--prove")
         estate.wait_archived(estate.agent, 60)
         estate.agent.run("raft-log", "--prove")
         estate.mark("last")
