@@ -261,7 +261,7 @@ def test_the_deletion_of_a_simulated_kms_key_is_canceled(lab, shell):
     aws = 'aws() { python -m awscli --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }; '
     shell.run(f"{aws} aws kms schedule-key-deletion --key-id KEY_ID", key)
     describe = f"{aws} aws kms describe-key --key-id KEY_ID --query KeyMetadata.KeyState"
-    repairs = [aws + text for text in MANUAL if text.startswith("aws ")]
+    repairs = [aws + text for text in MANUAL if text.startswith("aws kms ")]
     states = [json.loads(shell.run(describe, key))]
     for repair in repairs:
         shell.run(repair, key)
