@@ -138,7 +138,7 @@ def test_every_run_takes_a_safety_snapshot_and_keeps_the_original(replacing, mon
     restore.take_safety_snapshot(replacing)
     state = replacing.state
     assert (state["safety_snapshot"], state["keeps_safety_snapshot"]) == (expected, expected == "old")
-    assert state["steps"][-1]["detail"] == {"safety_snapshot": "new"}
+    assert state["steps"][-1]["detail"] == {"safety_snapshot": "new", "has_other_keys": False}
 
 
 @pytest.mark.parametrize(("safety", "expected"), [(None, False), ("a", True), ("b", False)])
