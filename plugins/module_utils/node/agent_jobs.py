@@ -14,6 +14,7 @@ SPARE_SECRET_ID = "vault-spare-secret-id"  # noqa: S105 - the name of a credenti
 """The kit's secret ID after a takeover. Under the other name, the run that replaces it would also destroy it."""
 ADDED_STORES = "/etc/custodes/protect_vault.json"
 """Lists the destinations that came from vault_store. Only those are removed when vault_store changes."""
+ADDED_STORES_FORMAT = 1
 
 
 class SnapshotJob(TypedDict):

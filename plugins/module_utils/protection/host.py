@@ -17,13 +17,14 @@ from ..backup.capacity import read_free_bytes
 from ..base import exporter
 from ..base.errors import FileError, RecoveryError, VaultConfigError
 from ..base.files import read_json, read_secret
+from ..base.formats import check_format
 from ..base.programs import find_installed
 from ..base.text_files import select_certificates
 from ..base.untrusted import load_json
 from ..catalog.history import History, read_history
 from ..node.agent_environment import Python, describe_python
 from ..node.agent_files import SavedFile, save_files
-from ..node.agent_jobs import ADDED_STORES, SECRET_ID
+from ..node.agent_jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID
 from ..node.agent_needs import has_fapolicyd, read_systemd_version
 from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND
 from ..node.backup_agent import find_archiver_problem, find_timer_problem
@@ -204,7 +205,9 @@ def _ask_for_escrows(config: Mapping[str, Any], run: RunProgram) -> list[Manifes
 
 def _add_installed(facts: Facts, suffix: str, wanted_directories: Sequence[str]) -> None:
     """Add what the installed agents and their directories have. Raises FileError."""
-    facts["added_stores"] = _read(ADDED_STORES).get("stores", [])
+    added = _read(ADDED_STORES)
+    check_format(added, ADDED_STORES, ADDED_STORES_FORMAT)
+    facts["added_stores"] = added.get("stores", [])
     home = Path("/etc/custodes")
     named = home / f"snapshot{suffix}" if suffix else home
     for file in (named / "snapshot.json", home / "restore-test.json"):

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import restore_note
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_datetime
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.evidence import read_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import read_kit_record
@@ -89,3 +90,11 @@ def test_the_agent_keeps_the_stores_that_came_from_vault_store(monkeypatch):
     facts = {"configs": {}, "credentials": {}}
     host._add_installed(facts, "", [])
     assert [store.label for store in InstalledAgent.from_facts(facts).added_stores] == ["s3://backups/prod"]
+
+
+def test_a_newer_list_of_added_stores_is_not_taken_for_an_empty_one(monkeypatch, tmp_path):
+    file = tmp_path / "protect_vault.json"
+    file.write_text('{"format": 2, "destinations": ["s3://backups/prod"]}')
+    monkeypatch.setattr(host, "ADDED_STORES", str(file))
+    with pytest.raises(NewerFormatError, match="format 2"):
+        host._add_installed({"configs": {}, "credentials": {}}, "", [])

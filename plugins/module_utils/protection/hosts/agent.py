@@ -14,7 +14,7 @@ from typing import Any
 
 from ...backup.objective import derive_plan, explain_refusal
 from ...base.errors import ConfigError
-from ...node.agent_jobs import ADDED_STORES, SECRET_ID, SPARE_SECRET_ID
+from ...node.agent_jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID, SPARE_SECRET_ID
 from ...node.agent_needs import check_credential_support
 from ...settings.declaration import Basis, Options
 from ...stores.credentials import CREDENTIALS
@@ -164,7 +164,7 @@ class ProtectedAgent:
                 installed = store.find_in(self.model.destinations)
                 destinations.append(self._convert(store, installed or StoreSpec({})))
                 added.append(store.label)
-        self.attachments.files[ADDED_STORES] = json.dumps({"format": 1, "stores": added}) + "\n"
+        self.attachments.files[ADDED_STORES] = json.dumps({"format": ADDED_STORES_FORMAT, "stores": added}) + "\n"
         return destinations
 
     def _update_own(self, own: StoreSpec, store: StoreSpec) -> StoreSpec:
