@@ -57,3 +57,16 @@ def test_a_rollback_reports_a_later_rekey_and_its_whole_loss(lab, tmp_path, requ
     assert (finished.rc, "rekey again" in finished.flat_output) == (0, True), finished.output
     taken_at = datetime.fromisoformat(finished.record["snapshot"]["taken_at"])
     assert finished.record["rpo_seconds"] >= (rekeyed_at - taken_at).total_seconds()
+
+
+@pytest.mark.extra
+def test_the_safety_snapshot_undoes_a_rollback(lab, tmp_path, request):
+    origin = make_origin(lab, "undone", nodes=1, database=False)
+    request.addfinalizer(origin.cluster.destroy)
+    origin.cluster.client().write("kv1/later", written="after the snapshot")
+    recovery = Recovery.of(origin, tmp_path, target_token=origin.root_token, confirm="undone")
+    rolled_back = recovery.run()
+    assert origin.cluster.client().read("kv1/later") is None, rolled_back.output
+    undone = recovery.run(snapshot=rolled_back.record["safety_snapshot"])
+    assert undone.rc == 0, undone.output
+    assert origin.cluster.client().read("kv1/later")["data"] == {"written": "after the snapshot"}

@@ -13,7 +13,7 @@ from ..node.saved_server import get_program_entry
 from ..pki.own_pki import list_sign_paths
 from ..stores.credentials import has_credentials
 from ..stores.spec import StoreSpec
-from .content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content
+from .content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content, EntryPoint
 from .namespace import SavedNamespace
 from .servers import SavedServers
 
@@ -72,7 +72,8 @@ If the recovery needs a password that is in Vault, read that secret from the bac
 
     ansible-playbook recover-vault-secrets.yml -e vault_secrets_paths=secret/app/db -e vault_secrets_to=rescued.json
 
-The playbook asks for key shares, and writes the secret to the new file `rescued.json`. It contacts no Vault node.
+The playbook asks for key shares, and contacts no Vault node. It writes the secret in plain text to the new file
+`rescued.json`, so delete that file afterward.
 A path that ends with a slash selects a directory. For several paths, use
 `-e '{{"vault_secrets_paths": ["secret/a", "secret/b"]}}'`.
 
@@ -217,13 +218,17 @@ def format_page(content: Content, saved: SavedServers, namespace: SavedNamespace
         runbooks=RUNBOOKS,
         optional=f"    pip install -r {_COPY}/meta/optional-requirements.txt\n" if has_optional else "",
         addresses=_POD_ADDRESSES if pods else of_hosts if content.hosts else _NODE_ADDRESSES,
-        commands="\n".join(
-            f"{entry.purpose}{f' (runbook {entry.runbook})' if entry.runbook else ''}:\n\n"
-            f"    {f'ansible-playbook {entry.file} {entry.arguments}'.strip()}\n"
-            for entry in content.entry_points
-        ),
+        commands="\n".join(_describe_command(entry, saved) for entry in content.entry_points),
         audit=_describe_audit_logs(content),
     )
+
+
+def _describe_command(entry: EntryPoint, saved: SavedServers) -> str:
+    builds_servers = entry.playbook == "recover_vault" and saved.servers
+    arguments = "-i new-hosts" if builds_servers else entry.arguments
+    command = f"ansible-playbook {entry.file} {arguments}".strip()
+    runbook = f" (runbook {entry.runbook})" if entry.runbook else ""
+    return f"{entry.purpose}{runbook}:\n\n    {command}\n"
 
 
 def _describe_pods(pods: SavedNamespace) -> str:
@@ -301,8 +306,9 @@ def _list_blank_host_needs(saved: SavedServers) -> Iterator[str]:
     if saved.own_pki:
         paths = " or ".join(list_sign_paths(saved.own_pki))
         yield (
-            "A Vault token with which the restored cluster signs the new nodes' TLS certificates. The token must be "
-            f"older than the snapshot, and needs `update` on {paths}."
+            "If you have one, a Vault token with which the restored cluster signs the new nodes' TLS certificates. It "
+            f"must be older than the snapshot, must not have expired, and needs `update` on {paths}. Without it, the "
+            "nodes get temporary certificates that clients reject, and you replace them after the recovery."
         )
     elif any(server["tls"] for server in servers):
         yield (

@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.reque
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit import directory as kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import read_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import host
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.installed import InstalledAgent
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
@@ -98,3 +98,12 @@ def test_a_newer_list_of_added_stores_is_not_taken_for_an_empty_one(monkeypatch,
     monkeypatch.setattr(host, "ADDED_STORES", str(file))
     with pytest.raises(NewerFormatError, match="format 2"):
         host._add_installed({"configs": {}, "credentials": {}}, "", [])
+
+
+@pytest.mark.parametrize(("has_servers", "arguments"), [(True, " -i new-hosts"), (False, "")])
+def test_the_command_for_a_total_loss_names_the_new_hosts(commit, path, source, variables, has_servers, arguments):  # noqa: F811
+    servers = read_servers(path) if has_servers else SavedServers()
+    cluster_id = load(commit, "kit/kit.json.txt")["cluster_id"]
+    request = Request(cluster_id, "prod", variables, read_kit_hosts(path), servers=servers)
+    kit.write_kit(path, request, Cipher(REAL_PASSWORD), source, check_mode=False)
+    assert f"vault-lost.md):\n\n    ansible-playbook recover-vault.yml{arguments}\n" in (path / "README.md").read_text()
