@@ -1,5 +1,5 @@
 ---
 bugfixes:
-  - recover_vault - if the archived log does not name the newest snapshot yet, and the snapshot before it is damaged, the replay starts from an earlier one.
+  - recover_vault - if the snapshot on which the archived Raft log would be replayed is damaged, the recovery replays the log onto an earlier snapshot.
   - assess_vault - counts the writes in a log that cannot be replayed as data at risk.
-  - The service that archives the Raft log continues the snapshot of a backup during which it has started.
+  - If the service that archives the Raft log starts during a backup, its archive continues from that backup's snapshot.

@@ -6,6 +6,6 @@ minor_changes:
   - assess_vault - the finding ``backups_moved`` names the new store. Findings about backups that do not run come first.
 bugfixes:
   - recovery kit - a playbook that needs the cluster's address says what to do if the inventory has no ``vault_api_addr``.
-  - recover_vault - a takeover with an old kit says if the log archive is now off, and no longer advises you to replace the newer kits.
+  - recover_vault - a takeover with an old kit warns if that kit's settings turn the archive of the Raft log off.
   - protect_vault - also asks you to replace the copies of the kit after a change of ``vault_rpo`` or of the agents' settings, which a takeover installs.
   - recovery kit - in a world-writable directory, such as on a stick, each playbook shows the command that makes a usable copy.

@@ -8,6 +8,6 @@ minor_changes:
 bugfixes:
   - A request for a time within the second of a snapshot no longer skips that snapshot, or gets writes from after that time.
   - assess_vault - the writes after a mass deletion in the archived log count as at risk, because a recovery stops before it.
-  - assess_vault - a snapshot of another tool that is too large to verify has the age from its header.
+  - assess_vault - reads the age from the snapshot's header if another tool's snapshot is too large to verify.
   - The agent for pods reports an archived log that it cannot replay.
-  - A recovery no longer chooses another cluster's snapshot because all snapshots of the store's first cluster are flagged.
+  - If all snapshots of your cluster are flagged, a recovery no longer chooses a snapshot of another cluster that began to use the store later.

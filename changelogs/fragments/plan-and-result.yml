@@ -11,4 +11,4 @@ minor_changes:
     The playbooks of a recovery kit show their progress instead of Ansible's tasks and recap. For those, add ``-v``, or set
     ``ANSIBLE_STDOUT_CALLBACK=default``.
 bugfixes:
-  - protect_vault - a second run on the same controller no longer stops the first one while that proves a snapshot.
+  - protect_vault - a second run on the same controller no longer interrupts the restore test of the first run.

@@ -4,7 +4,7 @@ minor_changes:
     On a terminal, a run that would change something asks whether to continue. Without one, it continues, and its result repeats the warning.
   - A playbook says which variable it uses if two names for the store, the objective, the product or the key shares have different values.
   - The three assessments and the summary of ``protect_vault`` have one layout. It begins with what needs attention, shows a shared cause once,
-    and says how much each good verdict covers. The exit codes stay, and the JSON of ``assess_vault`` gains the field ``covers``.
+    and says how much each good verdict covers. The layout changes no exit code. The JSON of ``assess_vault`` gains the field ``covers``.
 bugfixes:
   - assess_vault, protect_vault - no longer report ``survives`` if ``vault_recovery_store`` or ``vault_secrets_store`` sends the recovery to another store.
   - assess_vault - no longer blames a missing permission for an expired or missing token.
