@@ -67,7 +67,7 @@ def test_sample_records_match_the_schema() -> None:
 
 def test_newest_drill_comes_first() -> None:
     page = collapse_whitespace(Page(render_html(RECORDS, [], TODAY)).text)
-    assert "2026-11-27 20:00 UTC by alice, Q4 2026" in page
+    assert "2026-11-27 20:00 UTC by operator-1, Q4 2026" in page
     assert "PASSED Finished: 6 of 6 parts met their objective." in page
     assert page.index("Scorecard") < page.index("Timeline") < page.index("All drills")
     assert f"SHA-256 {RECORDS[-1][1]['sha256']}" in page
