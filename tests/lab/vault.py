@@ -84,6 +84,10 @@ class VaultNode(Server):
                 **kwargs,
             )
 
+    def forwards(self) -> bool:
+        """Return whether this standby is connected to the leader that it knows. Until then, it redirects requests."""
+        return self.request("GET", "sys/internal/ui/mounts").status_code != 307
+
     def health(self) -> int | None:
         """Return the status of sys/health, or None if the node does not answer."""
         # Tests poll this, and `requests` would cost more CPU time than the handshake. Each call opens a new connection,
@@ -196,6 +200,8 @@ class VaultCluster:
         self.stop()
         self.start()
         self.wait_ready_all()
+        standbys = [node for node in self.nodes if node.health() != 200]
+        wait_for("each standby forwards requests", lambda: all(node.forwards() for node in standbys))
 
     def start(self) -> None:
         """Start all stopped nodes simultaneously, and wait until their APIs answer."""
