@@ -13,11 +13,15 @@ from lab.vault import VaultCluster
 
 def preflight_refusal(ansible: Ansible, cluster: VaultCluster, snapshot: Path) -> str:
     """Return the reasons why the preflight refuses to restore this snapshot, or the newest one in this directory."""
+    found = ansible.one("vault_raft_snapshot_find", path=str(snapshot))
+    # Ansible repeats the warnings of every earlier module in this process, in a form that no option accepts.
+    found.pop("warnings", None)
+    found.pop("deprecations", None)
     result = ansible.one(
         "vault_recovery_preflight",
         nodes=cluster.addresses,
         ca_cert=str(cluster.ca_file),
-        snapshot=ansible.one("vault_raft_snapshot_find", path=str(snapshot)),
+        snapshot=found,
         directory=str(ansible.home),
     )
     assert result.get("error_type") == "RecoveryError", result

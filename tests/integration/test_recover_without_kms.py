@@ -60,7 +60,7 @@ def return_to_the_kms(world, seal):
         for share in world.shares:
             node.client().sys.submit_unseal_key(share, migrate=True)
         wait_for("the node serves", lambda node=node: node.health() in (200, 429))
-        wait_for("it knows the leader", lambda node=node: node.client().sys.read_leader_status()["leader_address"])
+        wait_for("it knows the leader", lambda node=node: node.client().read("sys/leader").get("leader_address"))
     if len(cluster.nodes) > 1:
         leader.client(token).sys.step_down()
         wait_for(
