@@ -171,7 +171,7 @@ def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, 
         plan = cluster.recover("--check", vault_recovery_create_directories="/var/log/vault-audit").flat_output
         for expected in (
             "/var/log/vault-audit does not exist, and /var/log is read-only for the server",
-            "set vault_recovery_create_directories to /var/log/vault-audit",
+            "add the log directory to ReadWritePaths",
             "cannot start on vault-1: /opt/plugins/kv: No such file",
             "on vault-2: /opt/plugins/kv has a different checksum",
             "on vault-3: the server cannot execute",
@@ -181,6 +181,8 @@ def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, 
         ):
             assert expected in plan
         assert "Not checked on" not in plan
+        # That variable does not help while /var/log is read-only.
+        assert "set vault_recovery_create_directories to" not in plan
 
         rule = f"to {site.hosts.gateway} dport {postgres.port} prohibit"
         cluster.shell(f"ip rule add {rule}")
