@@ -1034,3 +1034,251 @@ releases:
       - vault-in-pods.yml
       - whole-saved-servers.yml
     release_date: '2027-01-02'
+  1.4.0:
+    changes:
+      bugfixes:
+        - A request for a time within the second of a snapshot no longer skips that
+          snapshot, or gets writes from after that time.
+        - AWS profiles - a profile from ``aws login`` works, because the controller's
+          lock and the execution environment include ``awscrt``. Install the lock
+          again.
+        - AWS profiles - for a profile with ``mfa_serial``, the error shows the command
+          that exports the credentials.
+        - After a restore or a failover, the retention keeps the last snapshot from
+          before that event, and the archived Raft log after it, for 30 days. They
+          can have the only copy of the writes that the restore has undone.
+        - If all snapshots of your cluster are flagged, a recovery no longer chooses
+          a snapshot of another cluster that began to use the store later.
+        - If the service that archives the Raft log starts during a backup, its archive
+          continues from that backup's snapshot.
+        - TLS - if the certificate of Vault or S3 has no subject alternative name,
+          the error says that the server needs another certificate.
+        - The agent for pods reports an archived log that it cannot replay.
+        - Tokens, leases, secret IDs, issued certificates and other keys that expire
+          by design no longer count as a mass deletion. Their removal no longer marks
+          a snapshot as suspicious, or ends the replay of the archived Raft log early.
+          A large number of them no longer hides a real deletion.
+        - assess_hosts - a host whose last scan has failed stays blind after a reboot
+          or ``systemctl reset-failed``. So does a host whose scan is confined by
+          a drop-in such as ``PrivateTmp=yes``.
+        - assess_hosts - an ID accepts only the change that its row shows. Hosts with
+          the same change share a row, even if their comments, other lines, numeric
+          user IDs or own addresses differ. Open findings get new IDs.
+        - assess_hosts - an inventory source that fails, or a group that matches no
+          host, makes the view incomplete, which counts as blind.
+        - assess_monitoring - a probed Grafana, a probe with a renamed instance, and
+          a host with an unrelated alert get a verdict.
+        - assess_monitoring - a receiver whose notifications fail is no longer ``paged``,
+          and a heartbeat that is always refused no longer counts.
+        - assess_monitoring - a system that was not found is ``unknown`` instead of
+          ``nobody``. To fail on it, set ``monitoring_assess_fail_on=unknown``.
+        - assess_monitoring - reports ``paged`` only if an alert arrives for every
+          way in which the failure can show in the metrics. The verdict could be wrong
+          with a short ``prometheus_retention_time``, a scrape that sends a token
+          although Vault needs none, a load balancer, a service discovery that drops
+          the target, and ``$value`` in a label.
+        - assess_monitoring - the error for Thanos Query, VictoriaMetrics and Amazon
+          Managed Service for Prometheus says which address is needed.
+        - assess_vault - a new node makes the kit outdated even if the token cannot
+          request a snapshot.
+        - assess_vault - counts the writes in a log that cannot be replayed as data
+          at risk.
+        - assess_vault - no longer blames a missing permission for an expired or missing
+          token.
+        - assess_vault - reads the age from the snapshot's header if another tool's
+          snapshot is too large to verify.
+        - assess_vault - report a voter without an agent as ``agent_missing``, and
+          one without a running log archiver as ``log_archiver_missing``. If no backup
+          runs for the present leader, or the CronJob is suspended or deleted, the
+          rows that need a recent backup are ``unknown``.
+        - assess_vault - the writes after a mass deletion in the archived log count
+          as at risk, because a recovery stops before it.
+        - assess_vault, protect_vault - no longer report ``survives`` if ``vault_recovery_store``
+          or ``vault_secrets_store`` sends the recovery to another store.
+        - deploy_host_detection - ``summary.json`` keeps the finished hosts when a
+          rollout is resumed.
+        - deploy_host_detection - a host that was broken before, for example with
+          a full disk or a hanging Python, does not stop the rollout.
+        - deploy_monitoring - a fresh certificate with a short lifetime no longer
+          pages during the deployment on an existing Prometheus.
+        - deploy_monitoring - a suspended or deleted CronJob no longer waits ten minutes
+          for its alert if Prometheus also monitors backups on hosts.
+        - deploy_monitoring - on Kubernetes, reports a workload as watched only if
+          Prometheus has its current metrics, and its alert has a receiver. The summary
+          lists the heartbeat as remaining work until Alertmanager has delivered one.
+        - deploy_monitoring - on Kubernetes, the address of a deleted pod no longer
+          counts as an Alertmanager that cannot be read.
+        - protect_vault - a kit whose inventory lacks a node of the cluster no longer
+          counts as current.
+        - protect_vault - a second run on the same controller no longer interrupts
+          the restore test of the first run.
+        - protect_vault - also asks you to replace the copies of the kit after a change
+          of ``vault_rpo`` or of the agents' settings, which a takeover installs.
+        - protect_vault - if the nodes share a certificate that lacks their addresses,
+          the run verifies the name in ``leader_tls_servername``.
+        - protect_vault - stops if a later release has written a node's ``protect_vault.json``
+          in a newer format, instead of reading it as empty.
+        - protect_vault - the plan promises no snapshots if no host gets the agent.
+        - protect_vault - with SELinux, the service ``custodes-raft-log`` no longer
+          mounts over ``/etc/shadow``, which the policy denies. It sees only the needed
+          parts of ``/etc`` there.
+        - protect_vault, and the roles vault_snapshot, vault_restore_test, vault_canary
+          and fluent_bit - the metrics go to the directory of the running node_exporter,
+          unless you have set another directory than the default. The run warns if
+          the exporter reads no directory.
+        - protect_vault, recover_vault - the installation of ``bubblewrap`` waits
+          up to five minutes for the locks of apt.
+        - prove_vault - the proof fails if the controller cannot read the store, also
+          if a node runs the sandbox. The new check is ``controller``.
+        - recover_vault - a resumed run that only reads the canaries again keeps the
+          recovery time of the earlier run.
+        - recover_vault - a takeover with an old kit warns if that kit's settings
+          turn the archive of the Raft log off.
+        - recover_vault - after a rollback across a rekey, the result says that the
+          earlier key shares are valid again.
+        - recover_vault - if the snapshot on which the archived Raft log would be
+          replayed is damaged, the recovery replays the log onto an earlier snapshot.
+        - recover_vault - the stated loss of a rollback includes the writes during
+          the wait for its confirmation.
+        - recover_vault, replace_vault_node - a host with an installed, stopped server
+          without data counts as blank, for example one from an image with the package.
+          Each replaced file stays as ``FILE.before-recovery``.
+        - recover_vault_secrets, diff_vault_snapshots, escrow_vault_snapshot - the
+          sandbox on the controller runs ``vault_binary``.
+        - recover_vault_secrets, protect_vault - recognize the controller if the inventory
+          calls it ``127.0.0.1``.
+        - recovery kit - a playbook that needs the cluster's address says what to
+          do if the inventory has no ``vault_api_addr``.
+        - recovery kit - in a world-writable directory, such as on a stick, each playbook
+          shows the command that makes a usable copy.
+        - replace_vault_node - test the key shares against the leader's seal before
+          any change, also with ``--check``.
+        - restore test, escrow snapshots - the sandbox can read the license, the plugins
+          and the seal's files if AppArmor denies it all capabilities, as on Ubuntu
+          26.04.
+        - vault_snapshot role - the agent can write to a metrics directory that only
+          the exporter's user could write to. Other writers keep their access.
+      minor_changes:
+        - A playbook says which variable it uses if two names for the store, the objective,
+          the product or the key shares have different values.
+        - Documentation - the reference describes every metric, including the three
+          ``log_dead_letters_`` metrics, and has a table of earlier names. The README,
+          the guides and the glossary explain the collection's terms.
+        - Every playbook warns about a variable whose name is close to one of the
+          collection's, and about a value that ``-e`` has cut at a blank. On a terminal,
+          a run that would change something asks whether to continue. Without one,
+          it continues, and its result repeats the warning.
+        - The playbooks of a recovery kit show their progress instead of Ansible's
+          tasks and recap. For those, add ``-v``, or set ``ANSIBLE_STDOUT_CALLBACK=default``.
+        - The recoveries, the failovers and ``protect_vault`` send their code to a
+          host only once. The host keeps it in the private directory ``/tmp/custodes-code-*``
+          until the run ends.
+        - The three assessments and the summary of ``protect_vault`` have one layout.
+          It begins with what needs attention, shows a shared cause once, and says
+          how much each good verdict covers. The layout changes no exit code. The
+          JSON of ``assess_vault`` gains the field ``covers``.
+        - assess_hosts - the report names the findings that no webhook has accepted,
+          and inventory names that reach the same machine.
+        - assess_monitoring - a verdict shows its targets and the evidence on its
+          receiver. A receiver without a known delivery is marked as unproven.
+        - assess_monitoring - if the collection's alerts reach no receiver, the report
+          prints the value of ``monitoring_rules_labels`` that routes them.
+        - assess_vault - the finding ``backups_moved`` names the new store. Findings
+          about backups that do not run come first.
+        - assess_vault, assess_monitoring, assess_hosts - the texts of the verdicts,
+          and the ``README.md`` of a recovery kit, have a clearer wording. The IDs,
+          the verdicts and the names of the JSON fields are unchanged.
+        - deploy_host_detection - prints its table as plain text, after the last batch
+          or a failure. The other batches print one line of totals.
+        - deploy_monitoring - evaluates every new alert on the live data of an existing
+          Prometheus first. It omits an alert whose precondition your setup lacks,
+          such as fault tolerance on a single node, and announces an alert that reports
+          a real failure.
+        - deploy_monitoring - no longer warns about default groups that the inventory
+          lacks, and prints fewer skipped tasks.
+        - host_detection - ``custodes detect --prepare-image`` prepares a machine
+          image. Each machine from it takes its own baseline after its first boot.
+        - host_detection - a finding shows the added and the removed lines of every
+          text file, and says what it omits. For a changed file, the lines in ``evidence.lines``
+          begin with ``+``, ``-`` or ``@@``.
+        - host_detection - the units that snapd writes at a refresh have the severity
+          low.
+        - install_vault_certificates - the playbook ends with its result.
+        - monitoring_rules - a label can have one value for each severity, which can
+          also rename the severity.
+        - monitoring_rules filter - the threshold of your own rule accepts both a
+          number and a duration.
+        - protect_vault - leaves a note in each store that gets no more backups, or
+          warns that it cannot. The plan of a recovery from that store begins with
+          the note.
+        - protect_vault - prints fewer skipped tasks. The headline of its report says
+          whether the snapshots are scheduled, and whether a restore is proven.
+        - recover_vault - a takeover on blank hosts installs the agents' Python packages
+          while the servers elect and unseal.
+        - recover_vault - after a mass deletion, the playbook shows the older and
+          the newer state before any change, and asks on a terminal. Without a terminal,
+          it restores the older state, and its result begins with the command for
+          the newer one.
+        - recover_vault - asks for ``vault_recovery_target_token`` on a terminal,
+          if the cluster to replace needs it.
+        - recover_vault - one short plan, with the risks, comes before the questions
+          about the seal, the purpose, the logins and the key shares. Its details
+          are in the new field ``plan`` of the record, and on the screen with ``-v``
+          or ``--check``.
+        - recover_vault, recover_vault_quorum, replace_vault_node, fail_over_vault,
+          fail_back_vault - the result is a headline and a numbered list of the remaining
+          work, with its commands. A recovery says as soon as Vault serves secrets
+          again.
+        - recover_vault_secrets - deleted transit keys, PKI issuers with their revocations,
+          SSH CAs and secrets mounts come back to the running cluster. The playbook
+          asks about each key, and replaces none.
+        - recover_vault_secrets - with key shares, ``vault_secrets_to`` decrypts KV
+          secrets itself. That needs no server program, no root and no Linux.
+        - recovery kit - remembers its former stores, and warns if a takeover with
+          an older copy has moved the backups back.
+        - recovery kit - the playbooks that read the store warn if a newer kit exists,
+          and name the differences. On a terminal, a recovery asks before it continues.
+        - replace_vault_node - the plan says whether a peer that it removes still
+          responds.
+        - test_alert_delivery - a passed test leaves an expired silence that matches
+          no alert, which ``assess_monitoring`` reads as evidence.
+        - test_alert_delivery - the test takes your own routes to a receiver without
+          a test route, and works from ``monitoring_prometheus`` without an inventory.
+        - vault_snapshot_fetch, vault_raft_snapshot_find - return ``passed_over``,
+          the newer states that were not chosen, with the reason. The recovery record
+          has the same list.
+      release_summary: A verdict now shows its evidence. The assessments of Vault,
+        the monitoring and the hosts report ``unknown`` where they had assumed success,
+        and all playbooks warn about a misspelled variable. A recovery shows one short
+        plan before its questions, offers both states after a mass deletion, and ends
+        with the remaining work. Deleted transit, PKI and SSH keys can come back to
+        a running cluster, and key shares open a KV secret in a snapshot without a
+        server. The steps of an upgrade are in ``docs/reference/upgrading.md``.
+      security_fixes:
+        - restored nodes - an error about the AWS profile of an ``awskms`` seal hides
+          the secrets in the output of a ``credential_process``.
+    fragments:
+      - abandoned-histories.yml
+      - agents.yml
+      - aws-and-ubuntu.yml
+      - damaged-base.yml
+      - declared-alerts.yml
+      - exporter-directory.yml
+      - failure-forms.yml
+      - fleet-evidence.yml
+      - host-speed.yml
+      - keys-come-back.yml
+      - kit.yml
+      - lasting-keys.yml
+      - log-service-view.yml
+      - manual.yml
+      - one-choice.yml
+      - packaged-hosts.yml
+      - plan-and-result.yml
+      - protection-report.yml
+      - quieter-deployments.yml
+      - receivers.yml
+      - rollback.yml
+      - summary.yml
+      - variables-and-reports.yml
+    release_date: '2027-01-04'
