@@ -5,7 +5,7 @@
 #
 # Creates .venv for all layers of the tests, unless it is up to date.
 # A change of tests/requirements.lock, of the Python version or of the directory rebuilds it.
-# ANSIBLE_CORE=2.21 replaces the locked ansible-core with the newest release of that series.
+# The lock has the newest ansible-core for each Python. ANSIBLE_CORE=2.16 replaces it with the newest release of that series.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"
@@ -37,17 +37,17 @@ if [ -x "$venv/bin/python" ] && [ -f "$stamp" ] && [ "$(cat "$stamp")" = "$(want
     exit 0
 fi
 
-# ansible-core 2.19 runs on Python 3.11 to 3.13. Each candidate is run, because version managers leave stubs on PATH. The result is
+# The lock has wheels for Python 3.11 to 3.15. Each candidate is run, because version managers leave stubs on PATH. The result is
 # the base interpreter, because an activated .venv is about to be removed. The Python of the distribution is first: it is
 # optimized, and needs a third less CPU time than a default build of pyenv. PYTHON_BIN chooses another one.
 find_python() {
-    local candidate candidates=(python3.13 python3.12 python3.11 python3)
+    local candidate candidates=(python3.14 python3.13 python3.12 python3.11 python3.15 python3)
     [[ ":$PATH:" != *:/usr/bin:* ]] || candidates=(/usr/bin/python3 "${candidates[@]}")
     [ -z "${PYTHON_BIN:-}" ] || candidates=("$PYTHON_BIN")
     for candidate in "${candidates[@]}"; do
         "$candidate" -c '
-import os, sys, ensurepip, venv
-if not (3, 11) <= sys.version_info[:2] <= (3, 99 if os.environ.get("ANSIBLE_CORE") else 13):
+import sys, ensurepip, venv
+if not (3, 11) <= sys.version_info[:2] <= (3, 15):
     sys.exit(1)
 print(getattr(sys, "_base_executable", sys.executable))' 2>/dev/null && return
     done
@@ -62,8 +62,8 @@ if [ "${#missing[@]}" -gt 0 ]; then
     # Without apt, or if apt has only the installed Python, a list of packages would not help.
     if ! command -v apt-get >/dev/null || { [ -z "$python" ] && python3 -c 'import ensurepip, venv' 2>/dev/null; }; then
         die "missing on this machine: ${missing[*]/python3-venv/}." \
-            "This system's python3 is $(python3 -V 2>&1 || true). ansible-core needs a Python of 3.11 to 3.13, with its venv and" \
-            "ensurepip modules. Install one as python3.11, python3.12 or python3.13 on PATH, then run make again."
+            "This system's python3 is $(python3 -V 2>&1 || true). The tests need a Python of 3.11 to 3.15, with its venv and" \
+            "ensurepip modules. Put one on PATH, or name it in PYTHON_BIN, then run make again."
     fi
     [ "$(id -u)" -eq 0 ] ||
         die "missing on this machine: ${missing[*]}. Run this command, then make again:" \
@@ -73,8 +73,8 @@ if [ "${#missing[@]}" -gt 0 ]; then
     apt-get update -qq >&2
     apt-get install --yes -qq --no-install-recommends --no-upgrade ca-certificates "${missing[@]}" >&2
     python="$(find_python)" ||
-        die "no Python of 3.11 to 3.13 with the venv module, and this system's python3 is $(python3 -V 2>&1)." \
-            "Install one as python3.11, python3.12 or python3.13 on PATH, then run make again."
+        die "no Python of 3.11 to 3.15 with the venv module, and this system's python3 is $(python3 -V 2>&1)." \
+            "Put one on PATH, or name it in PYTHON_BIN, then run make again."
 fi
 
 say "creating .venv with $("$python" -V) ($python)"
@@ -104,7 +104,7 @@ install_with_uv() {
     return 1
 }
 
-say "installing $(grep -c '^[^ #]' "$lock") packages from tests/requirements.lock with uv (about 10 seconds)"
+say "installing the packages of tests/requirements.lock with uv (about 10 seconds)"
 if ! install_with_uv; then
     say "installing the same packages with pip instead (about 90 seconds)"
     "${pip[@]}" --requirement "$lock" >&2
