@@ -8,6 +8,7 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
@@ -15,10 +16,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.inventory_files import find_problems
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.selection import Needs, Selection, find_refusal
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.kit.masking import describe_masking
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import LONG, SHORT, parse_pods
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, match_hosts
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
+    Action,
+    masks_secrets,
+    match_hosts,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts, iter_unused
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
@@ -69,7 +76,7 @@ class ActionModule(Action):
         of_hosts, of_controller = _collect_names(variables), variables["hostvars"]["localhost"]
         mistakes += describe_near_misses({*map(str, variables), *of_hosts}, playbook, registry)
         conflicts = [*iter_conflicts(playbook, of_controller), *iter_unused(playbook, of_controller, of_hosts)]
-        notices = list(map(escape_line, [*mistakes, *conflicts]))
+        notices = list(map(escape_line, [*mistakes, *conflicts, *_check_kit(playbook, variables)]))
         for notice in notices:
             Display().warning(notice)
         if refusal := find_refusal(needs, selection):
@@ -85,6 +92,17 @@ class ActionModule(Action):
                 }
             has_asked = True
         return {"changed": False, "notices": notices, "has_asked": has_asked, "time": time.time()}
+
+
+def _check_kit(playbook: str, variables: Mapping[str, Any]) -> list[str]:
+    """Return a notice if Ansible would mask ordinary words of the kit that this run reads."""
+    renews_kit = playbook == "protect_vault"
+    if renews_kit or not masks_secrets():
+        return []
+    kit = find_kit(variables["ansible_inventory_sources"])
+    if kit is None and playbook == "assess_vault":
+        kit = Path(variables["hostvars"]["localhost"].get("vault_kit_directory") or "vault-kit").expanduser()
+    return describe_masking(kit) if kit else []
 
 
 def _collect_names(variables: Mapping[str, Any]) -> set[str]:

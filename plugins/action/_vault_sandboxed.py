@@ -21,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.filter._operator_path impo
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, EscrowError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import is_hidden
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import (
     find_namesake,
@@ -103,7 +104,7 @@ class ActionModule(Action):
         if not host and not lender:
             return dict(self._execute_module(f"custodes.security_dr.{module}", given, task_vars=variables))
         allow_ssh(variables)
-        secrets = [given.get(name) for name, rules in _MODULES[module].items() if rules.get("no_log")]
+        secrets = [given.get(name) for name, rules in _MODULES[module].items() if is_hidden(rules)]
         secrets += list_login_secrets(given)
         secrets += lender.loan.secrets if lender else []
         try:

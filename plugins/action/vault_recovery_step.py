@@ -25,12 +25,13 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import drop_backup_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_named_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_namesake, read_request
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import read_namespace
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC, register_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
@@ -115,6 +116,7 @@ class ActionModule(Action):
         try:
             settings = read_settings(self._add_common_store(args["options"]), task_vars or {})
             settings = replace(settings, escrow_stores=self._read_optional_stores("vault_escrow_stores"))
+            _register_secrets(settings)
             allow_ssh(task_vars, settings.list_node_hosts())
             with showing_progress(self._task.name) as progress:
                 context = self._open(settings, open_terminal(progress), previous, task_vars or {})
@@ -191,6 +193,13 @@ class ActionModule(Action):
         """Apply the keyword `environment`, as a module would get it. Each task has its own process."""
         for variables in self._task.environment or ():
             os.environ.update({name: str(value) for name, value in self._templar.template(variables).items()})
+
+
+def _register_secrets(settings: Settings) -> None:
+    """The variables with these secrets also have ordinary values, so the role's argument spec cannot mark them."""
+    register_secrets([*settings.shares, *settings.target_key_shares])
+    for login in (settings.auth, *settings.previous_auth):
+        register_secrets(list_named_secrets(login))
 
 
 def _check_cronjob(context: Context) -> tuple[bool | None, str]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import sys
 import traceback
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -18,7 +18,15 @@ from ansible.module_utils.errors import AnsibleFallbackNotFound
 from .base.durations import SECONDS
 from .base.errors import CustodesError
 from .base.module_options import empty_items, empty_options, find_yaml_mistakes
-from .base.redaction import Redactor, describe_options, list_values, mask_values
+from .base.redaction import (
+    PRIVATE,
+    Redactor,
+    describe_options,
+    iter_private_values,
+    list_named_secrets,
+    list_values,
+    mask_values,
+)
 from .base.renamed import with_earlier_keys
 from .base.secret_values import clean_secret, clean_secrets
 from .base.text import escape_message, escape_result
@@ -62,7 +70,7 @@ CONNECTION_SPEC: dict[str, dict[str, Any]] = {
     "timeout": {"type": SECONDS, "default": 30.0},
     "connect_timeout": {"type": SECONDS, "default": 5.0},
     "retries": {"type": "int", "default": 2},
-    "proxies": {"type": "dict", "no_log": True},
+    "proxies": {"type": "dict", **PRIVATE},
     "tls_server_name": {"type": "str", "fallback": (_read_default, ["tls_server_name"])},
     "cert_auth_public_key": {"type": "path", "no_log": False, "fallback": (_read_default, ["cert_auth_public_key"])},
     "cert_auth_private_key": {"type": "path", "no_log": False, "fallback": (_read_default, ["cert_auth_private_key"])},
@@ -107,7 +115,7 @@ KUBERNETES_SPEC: dict[str, dict[str, Any]] = {
     "client_cert": {"type": "path", "fallback": (env_fallback, ["K8S_AUTH_CERT_FILE"])},
     "client_key": {"type": "path", "no_log": False, "fallback": (env_fallback, ["K8S_AUTH_KEY_FILE"])},
     "validate_certs": {"type": "bool", "fallback": (env_fallback, ["K8S_AUTH_VERIFY_SSL"])},
-    "proxy": {"type": "str", "no_log": True, "fallback": (env_fallback, ["K8S_AUTH_PROXY"])},
+    "proxy": {"type": "str", **PRIVATE, "fallback": (env_fallback, ["K8S_AUTH_PROXY"])},
 }
 """Options of the modules that connect to Kubernetes, documented in doc_fragments/kubernetes.py."""
 
@@ -121,6 +129,15 @@ HTTP_SPEC: dict[str, dict[str, Any]] = {
 
 _VAULT_ADDRESSES = ("url", "urls", "nodes", "origin_urls", "leader_url")
 """Options that are addresses of nodes in every module that connects to Vault."""
+
+
+def register_secrets(secrets: Iterable[str]) -> None:
+    """Let ansible-core 2.22 and newer mask these secrets in all later output, as those of a no_log option."""
+    try:
+        from ansible.module_utils import secrets as masking  # noqa: PLC0415
+    except ImportError:
+        return
+    masking.register_secrets(list_values(list(secrets)))
 
 
 def _unwrap(options: dict[str, Any]) -> dict[str, Any]:
@@ -153,8 +170,6 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         argument_spec: the module's own options.
         login: whether the module has the options of AUTH_SPEC.
         vault: whether the module connects to Vault.
-        private: options that are hidden like no_log options, but only in this task. Use this for options that also
-            contain ordinary words: since ansible-core 2.22, no_log masks each value in the output of all later tasks.
         earlier_keys: the module's entry in `renamed.RESULTS`.
     """
 
@@ -163,19 +178,17 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         argument_spec: Mapping[str, Any],
         login: bool = True,
         vault: bool = True,
-        private: Sequence[str] = (),
         earlier_keys: Mapping[str, str] | None = None,
         **kwargs: Any,
     ) -> None:
         self._earlier_keys = earlier_keys or {}
-        self._private = {name: {"no_log": True} for name in private}
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
         self._is_inspected = False
         self._params: dict[str, Any] = {}
         self._normalizers: dict[str, Callable[[object, str], object]] = {
             name: rules["context"]["normalize"]
             for option, rules in argument_spec.items()
-            if "context" in rules
+            if "normalize" in rules.get("context", {})
             for name in (option, *rules.get("aliases", ()))
         }
         self._refused = ""
@@ -211,7 +224,11 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         """Return the options as the task set them. Mask the private ones, and fail if they have a YAML mistake."""
         options = _unwrap(_TaskOptions().params)
         self._is_inspected = True
-        self.no_log_values.update(list_values([options.get(name) for name in self._private]))
+        # Only `params` has the fallbacks from the environment, and the converted stores.
+        private = list(iter_private_values(self.argument_spec, options))
+        private += iter_private_values(self.argument_spec, self.params)
+        self.no_log_values.update(list_values(private))
+        register_secrets(secret for value in private for secret in list_named_secrets(value))
         # Escaping changes a secret that has control characters. The escaped form must be masked too.
         self.no_log_values.update([*map(escape_message, self.no_log_values), *map(escape_result, self.no_log_values)])
         for mistake in find_yaml_mistakes(self.argument_spec, options):
@@ -234,7 +251,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             self.params["key_shares"] = shares if describe_invalid(shares, "key_shares") else drop_repeated(shares)
 
     def _describe_options(self) -> dict[str, Any]:
-        return describe_options(self.argument_spec | self._private, self.params)
+        return describe_options(self.argument_spec, self.params)
 
     def _prepare_result(self, values: Mapping[str, Any]) -> dict[str, Any]:
         result = with_earlier_keys(Redactor(self.params).result(values), self._earlier_keys)

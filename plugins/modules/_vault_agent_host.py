@@ -57,6 +57,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deployment import Deployment
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import FirstRuns
@@ -80,10 +81,9 @@ def main() -> None:
                 "required": True,
                 "choices": ["check", "prepare", "install", "verify", "roll_back", "remove"],
             },
-            "job": {"type": "dict", "required": True},
+            "job": {"type": "dict", "required": True, **PRIVATE},
         },
         vault=False,
-        private=["job"],
     )
     step, job = module.params["step"], module.params["job"]
     # Mask only the secrets. Otherwise Ansible would mask every path and name in the messages.

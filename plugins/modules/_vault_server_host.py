@@ -59,6 +59,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
     blank_host,
@@ -86,10 +87,9 @@ def main() -> None:
                 "required": True,
                 "choices": ["capture", "upload", "survey", "install", "start", "check", "apply"],
             },
-            "job": {"type": "dict", "required": True},
+            "job": {"type": "dict", "required": True, **PRIVATE},
         },
         vault=False,
-        private=["job"],
     )
     job, run, check_mode = module.params["job"], module.run_program, module.check_mode
     # Mask only the secrets. Masking each path, or a very short value, would garble the result.

@@ -65,6 +65,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired
     inline_secrets,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.service_files import check_service_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
@@ -74,10 +75,9 @@ def main() -> None:
         {
             "name": {"type": "str", "required": True},
             "unit": {"type": "str", "required": True},
-            "config": {"type": "dict", "required": True},
+            "config": {"type": "dict", "required": True, **PRIVATE},
         },
         vault=False,
-        private=["config"],
     )
     options = module.params
     # Mask only the secrets. Otherwise Ansible would mask the paths in the message.

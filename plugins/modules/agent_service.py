@@ -178,6 +178,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired
     DesiredState,
     inline_secrets,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -192,7 +193,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "command": {"type": "str", "required": True},
-            "config": {"type": "dict", "default": {}},
+            "config": {"type": "dict", "default": {}, **PRIVATE},
             "credentials": {"type": "dict", "default": {}, "no_log": True},
             "units": {"type": "dict", "required": True},
             "path": {"type": "path", "default": "/usr/local/bin/custodes"},
@@ -202,7 +203,6 @@ def main() -> None:
             "purge": {"type": "bool", "default": False},
         },
         vault=False,
-        private=["config"],
         earlier_keys=RESULTS["agent_service"],
     )
     options = module.params

@@ -54,6 +54,7 @@ problem:
   sample: null
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 
@@ -61,9 +62,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.notify import
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
-        {"heartbeat": {"type": "dict", "required": True}, "success": {"type": "bool", "default": True}},
+        {"heartbeat": {"type": "dict", "required": True, **PRIVATE}, "success": {"type": "bool", "default": True}},
         vault=False,
-        private=["heartbeat"],
     )
 
     def action() -> dict[str, object]:

@@ -130,6 +130,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import AGENT_SETTINGS, RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
@@ -140,12 +141,11 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            "config": {"type": "dict"},
+            # This option may contain secrets, and Ansible logs options on the host. See also no_log_values below.
+            "config": {"type": "dict", **PRIVATE},
             "path": {"type": "path", "default": "/etc/custodes/detect.json"},
         },
         vault=False,
-        # This option may contain secrets, and Ansible logs options on the host. See also no_log_values below.
-        private=["config"],
         earlier_keys=RESULTS["host_detection_info"],
     )
     # Mask only the secrets. Otherwise Ansible would mask every configuration value in the findings.

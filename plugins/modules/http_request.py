@@ -95,7 +95,7 @@ from urllib.error import HTTPError
 from ansible.module_utils.urls import open_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE, hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.deadline import SlowResponseError, finish_in_time
 
@@ -106,15 +106,14 @@ def main() -> None:
         {
             "url": {"type": "str", "required": True},
             "method": {"type": "str", "default": "GET"},
-            "headers": {"type": "dict", "default": {}},
-            "body": {"type": "raw"},
+            "headers": {"type": "dict", "default": {}, **PRIVATE},
+            "body": {"type": "raw", **PRIVATE},
             "ca_cert": {"type": "path"},
             "use_proxy": {"type": "bool", "default": True},
             "status_codes": {"type": "list", "elements": "int", "default": [200, 201, 202, 204]},
             "timeout": {"type": SECONDS, "default": 10.0},
         },
         vault=False,
-        private=["headers", "body"],
     )
 
     def action() -> dict[str, object]:

@@ -140,6 +140,7 @@ import time
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
@@ -149,15 +150,14 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            "marker": {"type": "str"},
+            # Ansible logs the module's options on the host, which would create a line with the marker.
+            "marker": {"type": "str", **PRIVATE},
             "backends": {"type": "list", "elements": "dict", "required": True, "options": BACKEND_SPEC},
             "wait": {"type": SECONDS, "default": 30.0},
             "since": {"type": "float"},
             "required": {"type": "bool", "default": True},
         },
         vault=False,
-        # Ansible logs the module's options on the host, which would create a line with the marker.
-        private=["marker"],
     )
     module.run(lambda: _search(module))
 

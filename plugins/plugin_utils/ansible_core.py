@@ -23,6 +23,11 @@ OLDEST = "2.16"
 _HAS_TAGS = hasattr(template, "trust_as_template")
 
 
+def masks_secrets() -> bool:
+    """Return whether Ansible masks every value of an encrypted file or a no_log option in all later output."""
+    return _parse_version(__version__) >= [2, 22]
+
+
 class Action(ActionBase):  # type: ignore[misc]
     """The base of every action. Its options behave the same on each version."""
 

@@ -25,6 +25,7 @@ from unittest import mock
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import is_hidden
 from unit.closed_port import CLOSED
 
 Spec = dict[str, dict[str, Any]]
@@ -73,7 +74,7 @@ def _plant(name: str, rule: dict[str, Any], directory: str) -> list[Any]:
         values = [{"https": URLS[0], "url": URLS[1], "password": SECRET, "headers": {"X-Api-Key": SECRET}}]
     elif kind != "str" or rule.get("choices") or name == "marker":  # The operator needs the marker to search.
         return []
-    elif rule.get("no_log"):
+    elif is_hidden(rule):
         values = [SECRET]
     elif re.search(r"url(s|$)|^nodes$|address", name):
         values = list(URLS)

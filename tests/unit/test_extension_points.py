@@ -21,9 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores import
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.credentials import CREDENTIALS
 
-NO_LOG = {name for name, option in STORES_SPEC["stores"]["options"].items() if option.get("no_log")}
-# These options contain a secret only by mistake, or inside a URL.
-SECRETS = sorted(NO_LOG - {"age_recipients", "proxies", "agent_proxies"})
+SECRETS = sorted(name for name, option in STORES_SPEC["stores"]["options"].items() if option.get("no_log"))
 
 MODULE_UTILS = Path(__file__).resolve().parents[2] / "plugins/module_utils"
 BOX_SOURCE = """

@@ -103,7 +103,7 @@ def test_secrets_are_masked_before_ansible_gets_the_result(monkeypatch: pytest.M
     results: list[dict[str, Any]] = []
     monkeypatch.setattr(SecurityDrModule.__base__, "exit_json", lambda _self, **result: results.append(result))
     with patch_module_args({"pin": "sesame", "body": {"text": "passed"}}):
-        module = SecurityDrModule({"pin": {"no_log": True}, "body": {"type": "raw"}}, vault=False, private=["body"])
+        module = SecurityDrModule({"pin": {"no_log": True}, "body": {"type": "raw", **redaction.PRIVATE}}, vault=False)
     module.exit_json(nodes=[{"echo": ("a sesame", "it passed")}])
     assert results[0]["nodes"] == [{"echo": ["a ********", "it ********"]}]
     assert module.validation_result._no_log_values == {"sesame"}

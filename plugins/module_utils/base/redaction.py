@@ -26,6 +26,12 @@ HIDDEN = "(hidden)"
 MIN_SECRET_LENGTH = 4
 """A shorter value is not masked in messages, because it would match parts of ordinary words."""
 
+PRIVATE: dict[str, Any] = {"no_log": False, "context": {"private": True}}
+"""Rules of an option that has secrets among ordinary values. `SecurityDrModule` hides all of them, in its task only.
+
+Since ansible-core 2.22, no_log masks each value in all later output, even inside other words. It suits only secrets.
+"""
+
 _REFERENCE = ("env://", "file://", "${", HIDDEN)
 _COMMAND_OPTIONS = frozenset({"command", "commands"})
 _OPAQUE_OPTIONS = _COMMAND_OPTIONS | {"query", "role_id", "config", "validation_config", "extra_config", "unit"}
@@ -89,6 +95,35 @@ def find_inline_secrets(value: Any, name: str = "") -> list[str]:
     return sorted({".".join(filter(None, path)) for path, text in _walk(value, (name,)) if find_secrets(path, text)})
 
 
+def is_private(rule: Mapping[str, Any]) -> bool:
+    """Return whether the rules of an option include `PRIVATE`."""
+    return bool(rule.get("context", {}).get("private"))
+
+
+def is_hidden(rule: Mapping[str, Any]) -> bool:
+    """Return whether the output of a task must not show the value of an option with these rules."""
+    return bool(rule.get("no_log")) or is_private(rule)
+
+
+def iter_private_values(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> Iterator[Any]:
+    """Yield the value of each private option and suboption. `params` may be invalid for the argument spec `spec`."""
+    for name, rule in spec.items():
+        value = params.get(name)
+        if is_private(rule):
+            yield value
+        elif rule.get("options"):
+            for item in value if isinstance(value, list) else [value]:
+                if isinstance(item, Mapping):
+                    yield from iter_private_values(rule["options"], item)
+
+
+def list_named_secrets(options: Any) -> list[str]:
+    """Return those texts of a dictionary whose key marks them as secrets, such as the token of a login."""
+    items = options.items() if isinstance(options, Mapping) else ()
+    texts = {str(name): value for name, value in items if isinstance(value, str)}
+    return [text for name, text in texts.items() if re.fullmatch(patterns.CONFIDENTIAL_NAME, name)]
+
+
 def describe_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> dict[str, Any]:
     """Return a module's options as they may be logged. `params` may be invalid for the argument spec `spec`.
 
@@ -104,7 +139,7 @@ def describe_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str,
 def _describe(name: str, rule: Mapping[str, Any], value: Any) -> Any:
     if value is None or isinstance(value, bool) or value in ("", [], {}):
         return value
-    if rule.get("no_log") or name in _OPAQUE_OPTIONS:
+    if is_hidden(rule) or name in _OPAQUE_OPTIONS:
         return HIDDEN
     if isinstance(value, list):
         return [_describe(name, rule, item) for item in value]

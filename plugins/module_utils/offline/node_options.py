@@ -12,6 +12,7 @@ from typing import Any
 
 from ..base.durations import SECONDS
 from ..base.errors import ConfigError
+from ..base.redaction import PRIVATE
 from ..base.secret_values import clean_secrets
 from ..snapshot.passport import Passport
 from ..vault.seal import Seal, select_sdk_variables
@@ -24,7 +25,7 @@ SEAL_TYPES = ("awskms", "azurekeyvault", "gcpckms", "static", "transit")
 NODE_SPEC: dict[str, dict[str, Any]] = {
     "key_shares": {"type": "list", "elements": "str", "default": [], "no_log": True},
     "seal_options": {"type": "dict", "default": {}},
-    "seal_credentials": {"type": "dict", "default": {}, "no_log": True},
+    "seal_credentials": {"type": "dict", "default": {}, **PRIVATE},
     "restored_role_id": {"type": "str"},
     "restored_secret_id": {"type": "str", "no_log": True},
     "restored_mount_point": {"type": "str", "default": "approle"},

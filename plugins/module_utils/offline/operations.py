@@ -12,6 +12,7 @@ from typing import Any
 
 from ..base.durations import SECONDS
 from ..base.errors import StoreError
+from ..base.redaction import PRIVATE
 from ..catalog.request import LATEST, PREVIOUS, Request
 from ..catalog.sources import find_source
 from ..stores import STORES_SPEC, open_store
@@ -46,7 +47,7 @@ ESCROW_SPEC: dict[str, dict[str, Any]] = {
         "default": "awskms",
     },
     "seal_options": {"type": "dict", "default": {}},
-    "seal_credentials": {"type": "dict", "default": {}, "no_log": True},
+    "seal_credentials": {"type": "dict", "default": {}, **PRIVATE},
     **STORES_SPEC,
     "canaries": {"type": "list", "elements": "str", "default": []},
     "must_not_reach": {"type": "list", "elements": "str", "default": []},

@@ -17,7 +17,7 @@ from ..base.paths import make_directory
 from ..base.secret_values import clean_secrets
 from ..kit.store_access import find_exported_key
 from ..settings.declaration import Options
-from ..stores.credentials import CREDENTIALS
+from ..stores.credentials import CREDENTIALS, drop_credentials
 from ..stores.spec import StoreSpec
 from ..vault import auth
 from ..vault.client import VaultClient
@@ -126,7 +126,7 @@ def replace_keys(locked: Sequence[Options], given: object, environ: Mapping[str,
             key = find_exported_key(store, environ)
         if key is None:
             return []
-        public = {name: value for name, value in store.items() if not _is_hidden(value)}
+        public = {name: value for name, value in drop_credentials(store).items() if not _is_hidden(value)}
         stores.append(public | key)
     return stores
 

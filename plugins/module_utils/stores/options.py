@@ -20,6 +20,7 @@ from urllib.parse import unquote
 
 from ..base.durations import DAYS, HOURS, WHOLE_DAYS, WHOLE_SECONDS
 from ..base.errors import StoreError
+from ..base.redaction import PRIVATE, is_hidden
 from ..base.text_files import trim_pasted
 from ..base.untrusted import load_json
 from ..snapshot.names import is_snapshot_name
@@ -37,7 +38,7 @@ KEY_ID = {**TEXT, "no_log": False}
 SECRET = {**TEXT, "no_log": True}
 CONNECTION_OPTIONS: Specs = {
     "ca_cert": {"type": "path"},
-    **{name: {"type": "dict", "no_log": True} for name in ("proxies", "agent_proxies")},
+    **{name: {"type": "dict", **PRIVATE} for name in ("proxies", "agent_proxies")},
     "timeout": {"type": WHOLE_SECONDS},
     "retries": {"type": "int"},
 }
@@ -49,7 +50,7 @@ LOCK_OPTIONS: Specs = {
 SDK_OPTIONS = {"prefix": TEXT, "endpoint_url": TEXT, **CONNECTION_OPTIONS, "storage_class": TEXT, **LOCK_OPTIONS}
 SDK_OPTIONS["part_size_mib"] = {"type": "int"}
 _COMMON_OPTIONS: Specs = {
-    "age_recipients": {"type": "list", "elements": "str", "no_log": True},
+    "age_recipients": {"type": "list", "elements": "str", **PRIVATE},
     **dict.fromkeys(("age_identity", "log_key"), SECRET),
     "max_mib_per_second": {"type": "int"},
 }
@@ -285,7 +286,7 @@ def _parse_parameter(kind: str, key: str, text: str) -> tuple[str, Any]:
     if kind == "azure" and key in ("account", "account_name"):
         key, text = "endpoint_url", _format_endpoint(text)
     specs = {**get_options(kind), **BACKUP_OPTIONS}
-    valid = [one for one, spec in specs.items() if not spec.get("no_log") and spec["type"] != "dict" and one != "type"]
+    valid = [one for one, spec in specs.items() if not is_hidden(spec) and spec["type"] != "dict" and one != "type"]
     valid += [one for one, option in _PROXY_PARAMETERS.items() if option in specs]
     if key not in valid:
         raise ValueError(

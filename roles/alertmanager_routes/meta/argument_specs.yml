@@ -54,7 +54,6 @@ argument_specs:
           Your own routes, receivers, inhibit rules, time intervals and global settings, in the syntax of C(alertmanager.yml).
           See O(custodes.security_dr.alertmanager_config#module:config). Mark Go templates with C(!unsafe).
         type: dict
-        no_log: true
         default: {}
       alertmanager_routes_templates:
         description: Go templates, keyed by a file name that ends in C(.tmpl). Mark them with C(!unsafe), or use the C(file) lookup.

@@ -23,7 +23,6 @@ argument_specs:
           Ansible Vault.
         type: dict
         default: {}
-        no_log: true
       ca_rotation_mount:
         description: Mount path of Vault's PKI secrets engine.
         type: str
@@ -109,7 +108,6 @@ argument_specs:
           - The roots of the rotation verify the connection. If a proxy with another certificate is in front of step-ca, add C(ca_cert).
         type: dict
         default: {}
-        no_log: true
       ca_rotation_activate_tasks:
         description: >-
           Idempotent task file that makes the CA sign with the new root. It runs on the controller, with V(vault_pki) after Vault has
@@ -162,7 +160,6 @@ argument_specs:
           role uses the environment and the default kubeconfig.
         type: dict
         default: {}
-        no_log: true
       ca_rotation_retire:
         description: Name of the old root, which confirms its retirement. If empty, it stays trusted.
         type: str

@@ -104,7 +104,6 @@ argument_specs:
         description:
           - Heartbeats to ping at the end of a C(rehearsal) and of a C(drill). Each has C(url). See C(docs/guides/monitoring.md).
         type: dict
-        no_log: true
         default: {}
       dr_drill_signature:
         description: Options of M(custodes.security_dr.drill_signature), such as C(method) and C(key). If empty, only a recovery kit signs, with its own key.

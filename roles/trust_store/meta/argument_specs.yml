@@ -74,7 +74,6 @@ argument_specs:
           default kubeconfig.
         type: dict
         default: {}
-        no_log: true
       trust_store_reload_services:
         description: systemd units to reload after a change, or to restart if they cannot be reloaded. If a run is
           interrupted before the reload, the next run reloads them.

@@ -50,12 +50,10 @@ argument_specs:
         description: Log backends that must receive the audit log. See C(docs/reference/lost-window.md).
         type: list
         elements: dict
-        no_log: true
         default: []
       vault_canary_heartbeat:
         description: "Heartbeat to ping after each run, such as C({url_credential: canary-heartbeat}). See C(docs/guides/monitoring.md)."
         type: dict
-        no_log: true
         default: {}
       vault_canary_metrics_directory:
         description: >-

@@ -22,7 +22,6 @@ argument_specs:
           Snapshot store as a URL, a path or a dictionary. If empty, the recovery uses C(vault_store), and by default its latest snapshot.
         type: raw
         default: {}
-        no_log: true
       vault_recovery_nodes:
         description: API addresses of all nodes. By default, each host in the inventory group C(vault) has its C(vault_api_addr), or
           else reports its server's address and systemd unit.
@@ -38,7 +37,6 @@ argument_specs:
           Without credentials, the recovery generates a root token from key shares, or asks for a token if the nodes refuse that.
         type: dict
         default: {}
-        no_log: true
       vault_recovery_canaries:
         description: >-
           Paths of KV secrets that every node must be able to read. If empty, the recovery reads the canary of C(protect_vault), if the manifest
@@ -51,7 +49,6 @@ argument_specs:
           Unseal or recovery key shares of the source cluster, as a list, one string, or the output of C(operator init). The default is
           C(vault_key_shares).
         type: raw
-        no_log: true
       vault_recovery_confirm:
         description: Name of the cluster whose data may be replaced. Only required if the cluster holds data.
         type: str
@@ -78,7 +75,6 @@ argument_specs:
         description: More stores beside O(vault_recovery_store). The recovery uses the newest valid copy in any of them.
         type: raw
         default: []
-        no_log: true
       vault_recovery_age_identity:
         description: Private age key for the stores that have C(age_recipients). If empty, the playbook prompts for it.
         type: str
@@ -130,7 +126,6 @@ argument_specs:
         description: For blank hosts, the values that the kit's page lists, by their name. An empty value omits the setting. A host variable overrides it.
         type: dict
         default: {}
-        no_log: true
         version_added: 1.2.0
       vault_recovery_pki_token:
         description: For blank hosts, a token with which the restored cluster signs the certificates of its nodes.
@@ -155,7 +150,6 @@ argument_specs:
           O(vault_recovery_key_shares).
         type: raw
         default: []
-        no_log: true
       vault_recovery_dynamic_canaries:
         description: Paths that must issue credentials, such as C(database/creds/readonly).
         type: list

@@ -39,7 +39,6 @@ argument_specs:
           and dictionaries are written as JSON.
         type: dict
         default: {}
-        no_log: true
       vault_server_cluster_name:
         description: Name of the cluster. If it is empty, Vault generates a name.
         type: str
@@ -186,13 +185,11 @@ argument_specs:
             C(update) on C(sys/storage/raft/demote).
         type: dict
         default: {}
-        no_log: true
       vault_server_unseal_keys:
         description: >-
           Key shares that unseal a restarted node with a Shamir seal. Without them, the role fails after the first restart. A list, one
           string, or the output of C(operator init). The default is C(vault_key_shares).
         type: raw
-        no_log: true
       vault_server_upgrade_snapshot:
         description: Whether to take a snapshot before the first node restarts with another version. By default, the role runs the nightly backup on the leader.
         type: bool

@@ -31,7 +31,6 @@ argument_specs:
           Besides writing those, the credentials need C(update) on C(secret-id/lookup), C(secret-id-accessor/lookup) and C(secret-id-accessor/destroy)
           below the AppRole. For a lifetime, they need C(read) and C(sudo) on C(sys/auth/approle/tune), or on C(sys/auth/token/tune) if the mount is missing.
         type: dict
-        no_log: true
         default: {}
       vault_rpo:
         description:
@@ -60,7 +59,6 @@ argument_specs:
       vault_snapshot_heartbeat:
         description: "Heartbeat to ping after each backup, such as C({url_credential: NAME}). See C(docs/guides/monitoring.md)."
         type: dict
-        no_log: true
         default: {}
       vault_snapshot_only_on_leader:
         description: Whether only the leader takes snapshots. Set it to V(false) on a backup host.

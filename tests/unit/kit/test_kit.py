@@ -233,7 +233,7 @@ def test_only_the_secrets_are_encrypted(write, path):
     login = {"auth_method": "approle", "mount_point": "custodes", "role_id": "role", "secret_id": "login-secret"}
     write(variables={"vault_recovery_auth": login, "vault_recovery_canaries": ["custodes/canary"]})
     encrypted = yaml.safe_load(Cipher().decrypt((path / VARIABLES).read_text()))
-    assert sorted(encrypted[SECRETS].values()) == [b"password".hex(), "key", "login-secret", "role", "store-secret"]
+    assert sorted(encrypted[SECRETS].values()) == [b"password".hex(), "login-secret", "role", "store-secret"]
     assert list(encrypted) == [SECRETS]
 
 

@@ -126,7 +126,7 @@ class TestRole:
 
     def test_secret_options_have_no_log(self, role: Path) -> None:
         for name, option in self.options(role).items():
-            if name.endswith(("_token", "_key_shares", "_password", "_secret_id", "_auth")):
+            if name.endswith(("_token", "_password", "_secret_id")):
                 assert option.get("no_log") is True, name
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import is_hidden
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import get_options
@@ -41,7 +42,7 @@ def test_option_spec_matches_the_options_of_all_stores() -> None:
         name for kind in TYPES for name in get_options(kind)
     }
     for secret in ("secret_key", "session_token", "proxies"):
-        assert STORES_SPEC["stores"]["options"][secret]["no_log"] is True
+        assert is_hidden(STORES_SPEC["stores"]["options"][secret])
 
 
 class TestBackup:

@@ -39,6 +39,7 @@ LOCKED = {**BUCKET, "access_key": None, "secret_key": None, "log_key": None, "pr
         (LOCKED, None, {"AWS_ACCESS_KEY_ID": "own"}, [BUCKET]),
         (LOCKED, {"access_key": "a", "secret_key": "s"}, {}, [{**BUCKET, "access_key": "a", "secret_key": "s"}]),
         (LOCKED, "role", {}, [BUCKET]),
+        ({**LOCKED, "access_key": "vault"}, "role", {}, [BUCKET]),
         ({**BUCKET, "log_key": None}, None, {}, [BUCKET]),
         (LOCKED, None, {}, []),
     ],
