@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import shlex
 import shutil
 import subprocess
@@ -26,13 +27,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import own_objects
 from lab import Lab, LabError
-from lab.binaries import server
+from lab.binaries import OPENBAO_2_7, binary, server
 from lab.cache import cache_directory
 from lab.memory import memory_tmpdir
 from lab.operator_shell import create_home
 from lab.pki import write_private
 from lab.playbook import ROOT
-from lab.progress import Progress, table
+from lab.progress import Progress, check_not_masked, table
 from lab.raft_log import Agents
 from lab.seed import seed
 from lab.vault import VaultCluster
@@ -41,9 +42,11 @@ BUCKET = "vault-snapshots"
 PASSWORD = "password of the demo's kit"
 OUTPUT = ROOT / "build" / "demo"
 PAGE, ASSESSMENT_PAGE = OUTPUT / "recovery.html", OUTPUT / "vault-assessment.html"
+ASSESSMENT = ASSESSMENT_PAGE.with_suffix(".json")
 PARTS = 6
 RPO = 10
 LATE_SECRET = "secret/app/after-the-snapshot"
+SERVER_CHOICES = ("LAB_SERVER", "VAULT_BIN", "BAO_BIN")
 
 
 class Operator:
@@ -135,9 +138,10 @@ class Operator:
 
 
 def read_assessment(directory: Path) -> list[dict[str, Any]]:
-    """Keep the page, and return the rows."""
-    shutil.copy(directory / ASSESSMENT_PAGE.name, ASSESSMENT_PAGE)
-    rows: list[dict[str, Any]] = json.loads((directory / "vault-assessment.json").read_text())["disasters"]
+    """Keep the page and its data, and return the rows."""
+    for file in (ASSESSMENT_PAGE, ASSESSMENT):
+        shutil.copy(directory / file.name, file)
+    rows: list[dict[str, Any]] = json.loads(ASSESSMENT.read_text())["disasters"]
     return rows
 
 
@@ -152,6 +156,21 @@ def show(progress: Progress, rows: list[dict[str, Any]], expected: str) -> None:
     (row,) = (row for row in rows if row["id"] == "cluster_lost")
     if row["verdict"] != expected:
         raise LabError(f"The verdict for the loss of the cluster is '{row['verdict']}', not '{expected}': {row['why']}")
+
+
+def choose_server(progress: Progress) -> bool:
+    """Select a server without a known vulnerability, unless the user has chosen one. Return whether the demo chose."""
+    if any(map(os.environ.get, SERVER_CHOICES)):
+        return False
+    os.environ["BAO_BIN"] = str(binary(OPENBAO_2_7, progress.note))
+    return True
+
+
+def check_not_vulnerable() -> None:
+    """Raise LabError if the last assessment flags the server's version."""
+    for finding in json.loads(ASSESSMENT.read_text())["findings"]:
+        if finding["id"] == "vulnerable_version":
+            raise LabError(f"The demo needs a newer server in `choose_server`: {finding['message']}")
 
 
 def summary(at_risk: float, proof: str) -> list[str]:
@@ -179,6 +198,7 @@ def demo(lab: Lab, progress: Progress, background: ThreadPoolExecutor) -> None:
     bucket = background.submit(lambda: lab.moto.create_bucket(BUCKET))
     background.submit(warm_up_ansible, lab)
     agent_program = background.submit(zipapp.build, sys.executable)
+    has_own_server = choose_server(progress)
     progress.line(f"This demo runs {server(progress=progress.note).description}")
     progress.line("Another server: make demo VAULT_BIN=/path/to/vault-or-bao. All output of Ansible: make demo V=1.")
     progress.part("Start a cluster that has secrets, but no backup")
@@ -193,6 +213,8 @@ def demo(lab: Lab, progress: Progress, background: ThreadPoolExecutor) -> None:
         cluster.wait_voters()
     progress.part("Ask what it would survive")
     show(progress, operator.assess(), "fails")
+    if has_own_server:
+        check_not_vulnerable()
     progress.part("Protect it")
     operator.protect()
     progress.note("On real hosts, that one command also installs the agent, takes a snapshot and proves it.")
@@ -219,6 +241,8 @@ def demo(lab: Lab, progress: Progress, background: ThreadPoolExecutor) -> None:
         response = node.request("GET", secret.replace("secret/", "secret/data/"), token=root_token)
         if not response.ok or response.json()["data"]["data"] != seeded.value:
             raise LabError(f"{node.address} answered {response.status_code} to {secret}: {response.text[:300]}")
+    for file in OUTPUT.iterdir():
+        check_not_masked(file.read_text(), file.name)
     progress.part("Result")
     for line in summary(at_risk, f"{LATE_SECRET} is back on each of {len(cluster.nodes)} nodes"):
         progress.line(line)

@@ -28,7 +28,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TextIO
 
-from lab.binaries import missing_vault
+from lab.binaries import NEWEST_PYTHON, missing_python, missing_vault
 from lab.cache import cache_directory
 from lab.debian import missing_sandbox
 from lab.hosts import missing_hosts
@@ -157,7 +157,6 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
 
 SERVERS = {
     "modules": "openbao",
-    "demo": "openbao",
     "integration": "openbao",
     "integration-vault": "vault",
     "integration-extra": "openbao",
@@ -189,16 +188,16 @@ NEEDS: dict[str, list[Callable[[], str]]] = {
     **{layer: [missing_hosts, missing_vault] for layer in ("molecule-vault", "sites-vault", "rebuild-vault")},
     "regressions": [missing_sandbox, missing_vault],
     "oldest-ansible": [missing_sandbox, missing_vault],
-    "newest-ansible": [missing_vault],
+    "newest-ansible": [lambda: missing_python(NEWEST_PYTHON)],
 }
 """Each function returns what this machine lacks for the layer, or ""."""
 
 PORT_RANGES = {
     **dict.fromkeys(("modules", "integration", "logs"), 0),
     **dict.fromkeys(("integration-vault", "integration-extra-vault"), 4),
-    **dict.fromkeys(("demo", "failover", "pki"), 6),
+    **dict.fromkeys(("demo", "newest-ansible", "failover", "pki"), 6),
     **dict.fromkeys(("sites-vault", "rebuild-vault", "upgrade", "controllers", "variations-sites-vault"), 7),
-    **dict.fromkeys(("molecule-alerts", "drills", "other-servers", "oldest-ansible", "newest-ansible", "molecule"), 8),
+    **dict.fromkeys(("molecule-alerts", "drills", "other-servers", "oldest-ansible", "molecule"), 8),
     **dict.fromkeys(("molecule-vault", "variations-molecule"), 9),
     **dict.fromkeys(("integration-extra", "regressions", "variations"), 11),
 }
@@ -222,17 +221,17 @@ REST_LANES: list[list[str]] = [
     ["molecule-alerts", "drills", "molecule"],
     ["molecule-vault"],
     ["unit-slow", "integration-vault"],
-    ["failover", "fleet", "lint"],
+    ["failover", "fleet", "newest-ansible", "lint"],
     ["sanity"],
 ]
 # The lanes of `make test-all`. pki is a weekly job of its own, because it first compiles SPIRE.
 ALL_LANES: list[list[str]] = [
     ["integration-extra", "regressions"],
     [
-        *("logs", "oldest-ansible", "newest-ansible", "other-servers"),
+        *("logs", "oldest-ansible", "other-servers"),
         *("molecule-alerts", "molecule", "drills", "modules", "integration"),
     ],
-    ["rebuild", "sites", "failover", "fleet", "demo"],
+    ["rebuild", "sites", "failover", "fleet", "demo", "newest-ansible"],
     ["controllers", "rebuild-vault", "sites-vault"],
     ["unit-all", "integration-extra-vault", "molecule-vault", "integration-vault"],
     ["ruff", "mypy", "lint", "sanity", "docs"],

@@ -58,7 +58,7 @@ jobs:
       - run: sudo chown --recursive root . && sudo env "PATH=$PATH" make ${{ matrix.command }}
         if: matrix.command == 'matrix' || matrix.command == 'kubernetes'
 
-  # The job above tests the oldest supported ansible-core (from the lock file) with a mid-range Python version.
+  # The job above runs only the demo with the newest pair of Python and ansible-core.
   newest:
     runs-on: ubuntu-latest
     timeout-minutes: 20
@@ -66,5 +66,5 @@ jobs:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065  # v5.6.0
         with:
-          python-version: "3.13"
-      - run: make unit-all PYTHON_BIN=python3.13 ANSIBLE_CORE=2.22
+          python-version: "3.14"
+      - run: make unit-all PYTHON_BIN=python3.14

@@ -281,6 +281,10 @@ PRODUCTS = {"vault": "Vault", "openbao": "OpenBao"}
 TESTED = {"Vault": ("1.19", "1.21", "2.0"), "OpenBao": ("2.6", "2.7")}
 """Tested versions by product."""
 
+PYTHONS = ("3.11", "3.12", "3.13", "3.14", "3.15")
+"""The Pythons of a controller."""
+NEWEST_PYTHON = PYTHONS[-1]
+
 
 @dataclass(frozen=True)
 class Server:
@@ -392,6 +396,13 @@ def binary(program: Program, progress: Progress = print) -> Path:
             if not target.exists():
                 program.install(target, progress)
     return target
+
+
+def missing_python(version: str) -> str:
+    """Return how to get a Python such as ``3.14`` if this machine neither has it nor can download it, or else ""."""
+    if shutil.which(f"python{version}") or shutil.which("micromamba"):
+        return ""
+    return f"Python {version} is missing. Put it on PATH, or install micromamba."
 
 
 def python_binary(version: str, progress: Progress = print) -> Path:

@@ -23,7 +23,8 @@ def missing_packages() -> str:
     """Return a sentence with the installation command if a library of the tests is missing, or else an empty string."""
     requirements = (ROOT / "tests" / "requirements.txt").read_text()
     libraries = requirements.partition(_TOOLS_HEADING)[0]
-    names = re.findall(r"^[\w.-]+", libraries, re.MULTILINE)
+    # A library with a marker does not exist for every Python. The tests that need it are skipped.
+    names = re.findall(r"^([\w.-]+)[^;\n]*$", libraries, re.MULTILINE)
     missing = [name for name in names if not any(metadata.distributions(name=name))]
     if not missing:
         return ""

@@ -110,11 +110,18 @@ class Progress:
         if run.rc != 0:
             self.line("" if shows_all else f"\n{run.output}")
             raise LabError(f"`{command}` exited with {run.rc}")
+        check_not_masked(run.output, f"the output of `{command}`")
         self.took("Done", run.seconds)
 
     def _erase(self) -> None:
         if self._redraws:
             sys.stdout.write("\r\033[K")
+
+
+def check_not_masked(text: str, source: str) -> None:
+    """Raise LabError if ansible-core 2.22 has masked a word. No secret belongs into a plan, a result or a page."""
+    if masked := [line.strip() for line in text.splitlines() if "$REDACTED$" in line]:
+        raise LabError("\n".join([f"Ansible has masked words in {source}:", *masked]))
 
 
 class _Steps:

@@ -5,8 +5,8 @@
 
     python -m matrix [NAME ...]     # NAME:unit runs only the steps with that word in their name
 
-By default, all rows run but `oldest` and `newest`, which are layers of `make test-all`. That target also covers the
-locked ansible-core with Python 3.11, and Debian 12.
+By default, all rows run but `oldest` and `newest`, which are layers of tests/layers.py. The other layers cover
+the locked ansible-core with Python 3.11, and Debian 12.
 Each row runs in its own copy of the checkout, and writes its output to build/matrix/NAME.log.
 The exit code is 0 if all rows passed, 1 if one failed or could not run, and 2 for an unknown name.
 """
@@ -23,12 +23,13 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-from lab.binaries import python_binary
+from lab.binaries import NEWEST_PYTHON, python_binary
 from lab.processes import LabError
 from tools.checkout import ROOT, copy_checkout
 
 OUTPUT = ROOT / "build" / "matrix"
-CONTROLLERS = {"2.19": ("3.13",), "2.20": ("3.13", "3.14"), "2.21": ("3.13", "3.14")}
+FAILURE_LINES = 50
+CONTROLLERS = {"2.19": ("3.13",), "2.20": ("3.13", "3.14"), "2.21": ("3.12", "3.14"), "2.22": ("3.14", "3.15")}
 """Python versions by ansible-core series."""
 TEXT_STEPS = {"backup and recovery with braces in the data": "pytest tests/matrix/test_templating.py"}
 PLAYBOOK_STEPS = {"recovery and drill": "pytest tests/matrix/test_controller.py"}
@@ -50,9 +51,10 @@ class Row:
     Attributes:
         title: text of the first column. For a controller, the exact versions replace it.
         steps: command lines by name.
-        core: ansible-core series; empty for the locked version.
+        core: ansible-core series; empty for the locked version, which is the newest for the Python.
         python: Python version of the controller; empty for the default.
         suite: Debian release of the hosts; empty for the default.
+        server: the value of LAB_SERVER.
     """
 
     title: str
@@ -60,6 +62,7 @@ class Row:
     core: str = ""
     python: str = ""
     suite: str = ""
+    server: str = "vault"
 
 
 ROWS = {
@@ -76,13 +79,9 @@ ROWS = {
         f"{core}-py3.12": Row(f"ansible-core {core}, Python 3.12", TEXT_STEPS | PLAYBOOK_STEPS, core, "3.12")
         for core in ("2.16", "2.17", "2.18")
     },
-    "newest": Row(
-        "ansible-core 2.22",
-        {"backup and recovery": "pytest tests/matrix/test_controller.py::test_recovery"},
-        "2.22",
-        "3.13",
-    ),
-    "2.22-py3.14": Row("ansible-core 2.22, Python 3.14", CONTROLLER_STEPS, "2.22", "3.14"),
+    "newest": Row("the newest pair", {"demo": "python -m demo"}, python=NEWEST_PYTHON, server=""),
+    "upgrade": Row("the newest pair", {"upgrade": "pytest tests/rebuild/test_upgrade.py"}, python=NEWEST_PYTHON),
+    "pip": Row("the manual's `pip install` with each Python", {"tests": "pytest tests/matrix/test_pip_commands.py"}),
     "debian-13": Row("Debian 13 hosts", HOST_STEPS, suite="trixie"),
     "python-3.9": Row("a host with Python 3.9", {"tests": "pytest tests/matrix/test_python_3_9.py"}),
     "distributions": Row(
@@ -106,6 +105,11 @@ def describe(code: int, output: str) -> str:
     return ", ".join(f"{count} {word}" for word, count in counts.items() if count) or "passed"
 
 
+def _find_git_objects() -> str:
+    command = ["git", "rev-parse", "--path-format=absolute", "--git-path", "objects"]
+    return subprocess.check_output(command, cwd=ROOT, text=True).strip()
+
+
 def run_row(name: str, checkout: Path) -> tuple[str, str]:
     """Run the steps of a row in the new directory `checkout`. Return the title and the results."""
     key, _colon, selection = name.partition(":")
@@ -125,7 +129,9 @@ def run_row(name: str, checkout: Path) -> tuple[str, str]:
         "ANSIBLE_CORE": row.core,
         "PYTHON_BIN": python,
         "LAB_SUITE": row.suite,
-        "LAB_SERVER": "vault",
+        "LAB_SERVER": row.server,
+        # The copy has no history, and some tests install an earlier release.
+        "GIT_ALTERNATE_OBJECT_DIRECTORIES": _find_git_objects(),
     }
     copy_checkout(checkout)
     with log_file.open("wb") as log, log_file.open(errors="replace") as reader:
@@ -141,9 +147,13 @@ def run_row(name: str, checkout: Path) -> tuple[str, str]:
             return row.title, "setup: **FAILED**"
         results = []
         for step, command in steps.items():
-            results.append(f"{step}: {describe(*run(*shlex.split(command)))}")
+            code, output = run(*shlex.split(command))
+            if code:
+                # A CI server may not keep the log.
+                print(*output.splitlines()[-FAILURE_LINES:], sep="\n")
+            results.append(f"{step}: {describe(code, output)}")
             print(f"{name}: {results[-1]}", flush=True)
-        return run("python", "-c", _VERSIONS)[1].strip() if row.core else row.title, "; ".join(results)
+        return run("python", "-c", _VERSIONS)[1].strip() if row.python else row.title, "; ".join(results)
 
 
 def main(names: list[str]) -> int:

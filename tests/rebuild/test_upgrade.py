@@ -17,7 +17,7 @@ from rebuild import checks
 from tools import dist
 from tools.checkout import read_galaxy
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION = "32a75d5d", "1.3.0"
+PREVIOUS_COMMIT, PREVIOUS_VERSION = "a6cb43ae", "1.4.0"
 READ_VERSION = """
 import zipfile
 agent = zipfile.ZipFile("/usr/local/bin/custodes")
@@ -87,3 +87,14 @@ def test_the_updated_kit_recovers_onto_blank_hosts(world, lost):
     checks.assert_serves(world, "first", verify=False)
     checks.assert_serves(world, "archived", verify=False)
     checks.assert_taken_over(world, lost.snapshots)
+
+
+def test_the_previous_kit_recovers_onto_blank_hosts(world, previous_kit, lost):
+    world.reset()
+    shutil.rmtree(world.kit)
+    shutil.copytree(previous_kit, world.kit)
+    world.blank(1)
+
+    check(world.start(*RECOVER, vault_recovery_takeover=True, **world.answers).finish())
+
+    checks.assert_serves(world, "archived", verify=False)
