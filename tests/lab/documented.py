@@ -424,6 +424,7 @@ _CHECKS: dict[str, Callable[[Sequence[str]], Iterator[str]]] = {
     **{name: _make_cobra_check(program) for name, program in EXTRA_PROGRAMS.items()},
     "promtool": _make_subcommand_check(lambda: str(debian_program("prometheus", "promtool")), "--help"),
     "amtool": _make_subcommand_check(lambda: str(debian_program("prometheus-alertmanager", "amtool")), "--help"),
+    "molecule": _make_subcommand_check(lambda: _ansible("molecule"), "--help"),
     "systemctl": _make_help_check("systemctl", "--help"),
     "journalctl": _make_help_check("journalctl", "--help"),
     "curl": _make_help_check("curl", "--help", "all"),
