@@ -354,17 +354,114 @@ releases:
         - vault_snapshot - the backup exports the deadlines of Vault's PKI issuers
           and CRLs, for the alerts ``VaultPkiIssuerExpiring``, ``VaultPkiCrlExpiring``
           and ``VaultPkiNotSeen``.
-      release_summary: 'Four playbooks now cover an existing cluster: assess it, protect
-        it, prove the backup, and recover it from a kit. A second site can take over
-        when
+      release_summary: |
+        Four playbooks now cover an existing cluster: assess it, protect it, prove the backup, and recover it from a
+        kit. A second site can take over when the first one is lost.
 
-        the first one is lost.
+        Your playbooks, variables and stored data keep working. The upgrade steps below list the changes that need an
+        action.
 
+        **Upgrade steps for backups**
 
-        Your playbooks, variables and stored data keep working. ``docs/reference/upgrading.md``
-        lists the changes that need an action.
+        - If your inventory has a group ``vault_site_b``, rename it, unless it is the second site.
+        - If you use auto-unseal, and the group ``vault_restore_test`` has no host, ``protect_vault`` schedules the
+          restore test on the nodes. To prevent this, set ``vault_protect_test_on_nodes: false``.
+        - If you have an escrow snapshot, enter the recovery key shares when ``protect_vault`` asks. Only a new escrow
+          snapshot lets the backup notice a change of the root key.
+        - If the key shares of an escrow snapshot were ever compromised, replace the root key, because that snapshot
+          opens all later ones. ``docs/guides/backups.md#if-key-shares-are-compromised`` has the steps.
+        - If your kit has no ``group_vars/all/cluster.yml``, the update moves the variables that are not secret from
+          ``kit.yml`` to that file, and 1.0.0 can no longer update the kit. In your commands, replace ``-e @group_vars/all/kit.yml`` with ``-i inventory.yml``.
+        - If your store is in S3, attach the IAM policy that ``protect_vault`` prints. A recovery needs
+          ``s3:ListBucketVersions`` and ``s3:GetObjectVersion`` to read a deleted snapshot.
+        - If several clusters share a prefix, give each its own, because a recovery refuses to choose ``latest`` among
+          them.
+        - If a store has snapshots of other programs or clusters, or without a manifest, delete them yourself. The
+          retention no longer does.
+        - If you use the role ``vault_snapshot`` with a policy of your own, add the reads for the PKI mounts, or
+          ``VaultPkiNotSeen`` fires. ``protect_vault`` and the role update their own policy.
+        - If you set ``vault_store``, and use the role ``vault_snapshot`` with its default directory, on a new host,
+          the role now writes to ``vault_store``. To prevent this, set ``vault_snapshot_destinations``.
+        - If the cluster has a mount whose plugin is missing, ``deploy_vault`` fails after a restart. Disable the
+          mount, or set ``vault_server_accept_dead_mounts: true``. A restore test also fails if it runs another
+          version that lacks the plugin.
 
-        '
+        **Upgrade steps for recoveries**
+
+        - If your server has no systemd unit ``vault`` or ``openbao``, set ``vault_recovery_stop_command`` and
+          ``vault_recovery_start_command``. Otherwise, ``recover_vault`` cannot restore on one node, and restores on
+          all.
+        - If you set ``vault_recovery_target_token``, add ``update`` on ``sys/storage/raft/snapshot``. Otherwise, the
+          playbook forces the restore, and warns.
+        - If OpenBao has permanent non-voters, give the login of a quorum recovery ``update`` on
+          ``sys/storage/raft/promote``.
+        - If your snapshots have leases, but no manifest, read "Leases have expired" in
+          ``docs/runbooks/disasters/vault-restore-problems.md`` now. A recovery only warns if it cannot tell that a
+          lease has expired.
+        - If the address of a node is a load balancer, set ``vault_api_addr`` to the node itself. A recovery stops if
+          an address reaches several nodes.
+        - If you set ``vault_store``, and have a second site of Vault, a failover prefers a newer snapshot in that
+          store to an outdated staged one. For an unattended failover from an encrypted store, set
+          ``vault_recovery_age_identity``.
+        - If a recovery is unfinished, it resumes after the upgrade. Finish it before you downgrade, because its
+          ``journal.json`` then has format 2.
+        - If your playbook imports task files of the role ``vault_recovery``, import
+          ``custodes.security_dr.recover_vault`` instead, and read ``vault_recovery_result``. The task files are not
+          public, and have changed.
+        - If you have percent-encoded a Vault path, or appended a query, write the plain name.
+        - If the path prefix of a reverse proxy ends in ``/ui`` or ``/v1``, choose another prefix, because the
+          collection removes that ending from an address.
+
+        **Upgrade steps for alerts and logs**
+
+        - If ``host_detection_delivery`` has no ``when``, critical findings are now sent even while the log store is
+          ready. To hold them, set ``when: degraded``.
+        - If you redefine ``__subject`` for Slack, Opsgenie or Jira Service Management, redefine the receiver's own
+          template instead, such as ``slack.default.title``.
+        - If a Prometheus server has the alert ``HostDetectionBlindSpots``, it keeps that name, but a new server or
+          Kubernetes manifest gets ``HostDetectionBlind``. Both servers of a pair need the same name, so set
+          ``monitoring_rules_overrides: {HostDetectionBlindSpots: {}}``. Routes in ``alertmanager_routes_config``
+          match both names.
+        - If ``exclude`` of a Fluent Bit input is a list, a file name or a directory, it excluded nothing. Check your
+          backends for the lines of those files.
+        - If your queries read a key ``hostname`` that a log line itself contains, read ``untrusted_hostname``.
+          ``hostname`` now always names the sender.
+        - If a systemd drop-in starts Fluent Bit with another configuration, remove it, or the role fails.
+        - If you mirror Fluent Bit's packages for AlmaLinux, CentOS or Amazon Linux, add the directory of that
+          distribution to the mirror.
+
+        **Further upgrade steps from 0.1.0**
+
+        - A host of that version has the timer ``degraded-detection.timer`` or ``vault-snapshot.timer``. The other
+          steps of this release apply, too.
+        - The systemd units ``degraded-detection``, ``vault-snapshot`` and ``dr-drill-rehearsal`` are replaced by
+          ``custodes-detection``, ``custodes-snapshot`` and ``custodes-drill-rehearsal``. Change your own scripts and
+          ``dr_drill_host_detection_command`` if they name a unit.
+        - The first scan of host detection adopts the accounts and files that the old baseline lacks, and reports
+          ``baseline.incomplete``.
+        - A host with Fluent Bit keeps ``/var/log/fluent-bit-buffer`` and queues of 5 GB, unless you set other values.
+          That needs about 17 GB of disk. With less, the role changes nothing until you set
+          ``fluent_bit_queue_max_bytes``. A ConfigMap keeps its values if the earlier manifest is still at its path.
+        - A list in ``vault_snapshot_requirements`` is installed without hash checks. If you use
+          ``vault_snapshot_wheels`` with the default lock file, download the wheels again.
+        - Drill records stay unchanged, and the next drill continues their chain. New records have the keys ``parts``,
+          ``started_at`` and ``finished_at``, so a script that reads the files must accept both layouts of
+          ``docs/reference/schemas/drill-record.schema.json``.
+        - If a drill was killed after its Vault restore, the next drill cannot identify the restored copy. It fails
+          the Vault part, and names the data to delete.
+        - An interrupted recovery resumes. Its restore has no marker, so the record says that it was not fully
+          checked.
+        - ``aside-TIME`` directories on a node are backups of Raft data, like ``custodes-backup-TIME``.
+        - The ``rule`` of a new finding is ``heartbeat.missing`` instead of ``heartbeat.silent``, ``state.damaged``
+          instead of ``memory.damaged``, ``state.full`` instead of ``memory.full``, and ``scan.blind_spot`` instead of
+          ``scan.blind``. Change the filters and silences that match these values.
+        - The label ``part`` of the alert ``DrillOverdue`` is ``monitoring`` instead of ``watchers``. The label
+          ``name`` of Fluent Bit's metrics for the local file is ``local`` instead of ``buffer``. Change the filters
+          and silences that match these values.
+        - If a store is unreachable, ``vault_snapshot_fetch`` returns ``unreachable_stores`` instead of
+          ``unreachable``, which made Ansible end the play.
+        - The roles refuse some unsafe settings that 0.1.0 accepted, in Alertmanager's configuration, alert labels and
+          trust bundles. Each refusal changes nothing, and names the remedy.
       security_fixes:
         - An escrow snapshot and the recovery key shares of its day open all later
           snapshots, also after a rekey of the recovery keys. If such shares were
@@ -732,12 +829,36 @@ releases:
           runs the official Python image, with the locked libraries from ConfigMaps.
           New variables set a mirror of that image, the pull policy, pull secrets,
           the service account and the resources.
-      release_summary: A recovery kit now rebuilds a cluster on blank hosts or in
-        an empty namespace, and restarts its backups. With an objective of seconds,
-        a recovery loses only those seconds, and can return to any moment. The playbooks
-        work behind a jump host, with ansible-core 2.16 and under ansible-runner.
-        The first drill is one command. See docs/reference/upgrading.md for the steps
-        of an upgrade.
+      release_summary: |
+        A recovery kit now rebuilds a cluster on blank hosts or in an empty namespace, and restarts its backups. With
+        an objective of seconds, a recovery loses only those seconds, and can return to any moment. The playbooks work
+        behind a jump host, with ansible-core 2.16 and under ansible-runner. The first drill is one command.
+
+        **Upgrade steps**
+
+        - Run ``protect_vault`` once, and replace your copies of the kit. Until then, the kit cannot recover onto
+          blank hosts, and lacks ``dr-drill.yml`` and the SSH options of your ``ansible.cfg``.
+        - After you set a ``vault_rpo`` below two minutes, replace your copies of the kit too. An old copy restores
+          only the snapshots, and its search for deleted snapshots can give up in a large ``log/``.
+        - Check that no lifecycle rule archives or expires ``server-files/``, because it holds the saved programs.
+        - If you give ``assess_vault`` an inventory but no store, it reads the agents' settings over SSH.
+        - If your cluster was recovered onto other nodes with another ``cluster_name``, and its store still has the
+          earlier snapshots, run ``custodes snapshot --once --accept-flagged`` as root on the leader. Until then,
+          ``latest`` is refused, because the cluster looks like a copy.
+        - Requests to Vault choose their proxy and token as the command ``vault`` does. ``HTTPS_PROXY`` wins over
+          ``https_proxy``, and does not apply to loopback. In ``NO_PROXY``, ``.example.com`` matches only subdomains.
+          A token helper wins over ``~/.vault-token``.
+        - If the first store has a proxy, a heartbeat URL from the prompt uses it too. To keep the pings direct, set
+          ``vault_snapshot_heartbeat``.
+        - To make the escrow snapshot, ``protect_vault`` must become root without a terminal, which excludes ``su``
+          and ``requiretty``. Otherwise, use ``escrow_vault_snapshot``.
+        - Under ansible-runner, ``protect_vault`` needs a lasting ``vault_kit_directory``, and no playbook asks a
+          question. If your job answers prompts, set ``CUSTODES_PROMPTS=true``.
+        - If you have imported an ``alertmanager.yml``, your alerts take only your routes, and the collection's
+          critical alerts only the role's. Check that each side has all its receivers.
+        - An image of your own for the CronJob needs Python's standard module ``lzma``.
+        - The logs part of a drill holds its fault for 75 seconds.
+        - The backup's heartbeat also reports the restore test.
       security_fixes:
         - Key shares no longer reach a host's disk in a module's temporary file while
           ``protect_vault`` makes the escrow snapshot.
@@ -1001,10 +1122,21 @@ releases:
         - vault_snapshot_store_info - warn if a versioned S3 or Google bucket has
           an archived log, but no lifecycle rule for its deleted segments. On S3,
           add ``s3:GetLifecycleConfiguration`` to the policy for this check.
-      release_summary: Vault, the monitoring and the hosts each have an assessment
-        that changes nothing. The alerts and the logs also install in Kubernetes without
-        an inventory. The kit replaces one lost node, reads a secret while Vault is
-        down, and recovers without a flood of leases. The upgrade steps are in ``docs/reference/upgrading.md``.
+      release_summary: |
+        Vault, the monitoring and the hosts each have an assessment that changes nothing. The alerts and the logs also
+        install in Kubernetes without an inventory. The kit replaces one lost node, reads a secret while Vault is
+        down, and recovers without a flood of leases.
+
+        **Upgrade steps**
+
+        - Until you run ``protect_vault`` and replace your copies of the kit, the alerts on leases, disks and the
+          restore time cannot fire. An old kit ignores ``vault_secrets_to`` and ``vault_recovery_drop_leases``.
+        - If you use host detection, run ``deploy_host_detection`` first, even before ``protect_vault``. Until then,
+          ``assess_hosts`` shows each host as blind.
+        - An open ``file.modified`` or ``file.unpackaged`` finding is reported once more, because its fingerprint
+          covers the content.
+        - The scan checks the chains of the HTTPS servers in ``host_detection_infrastructure``. If their CA has
+          short-lived intermediates, lower ``days`` there.
       security_fixes:
         - protect_vault - withhold scripts and keys in the plugin directory, and name
           those that an earlier run has uploaded. Change the secrets in them, and
