@@ -32,6 +32,7 @@ LOCK = ROOT / "tests" / "docs.requirements.lock"
 VENV = ROOT / ".venv" / "docs"
 
 TOP_LEVEL_PAGES = ("README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md", "CODE_OF_CONDUCT.md", "LICENSE")
+TEST_PAGES = ("tests/README.md", "tests/benchmarks/README.md")
 MENU = {
     "Guides": ("Quick start </README>", "guides/*", "examples/rollout/README"),
     "Runbooks": ("By symptom and by alert <runbooks/README>", "runbooks/disasters/*"),
@@ -106,7 +107,7 @@ def _copy_pages(pages: Path) -> None:
         if (
             name.parts[0] in ("docs", "manifests", "playbooks")
             or name.match("roles/*/README.md")
-            or name.match("tests/README.md")
+            or str(name) in TEST_PAGES
             or name.match("roles/*/meta/argument_specs.yml")
             or str(name) in TOP_LEVEL_PAGES
         ):
@@ -115,7 +116,8 @@ def _copy_pages(pages: Path) -> None:
     for page in pages.rglob("*.md"):
         # Pygments takes HCL for Terraform, and cannot read Vault's policies.
         page.write_text(page.read_text().replace("```hcl", "```text"))
-    for page in [*pages.glob("docs/runbooks/alerts/*.md"), *pages.glob("roles/*/README.md"), pages / "tests/README.md"]:
+    test_pages = [pages / name for name in TEST_PAGES]
+    for page in [*pages.glob("docs/runbooks/alerts/*.md"), *pages.glob("roles/*/README.md"), *test_pages]:
         # An index links to these pages. They would make the menu too long.
         page.write_text(f"---\norphan: true\n---\n{page.read_text()}")
     with (pages / "docs" / "README.md").open("a") as start_page:

@@ -15,7 +15,9 @@ from tools.checkout import role_defaults
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 INDEX = DOCS / "runbooks" / "README.md"
-PAGES = sorted([*ROOT.glob("*.md"), *DOCS.rglob("*.md"), *ROOT.glob("roles/*/README.md")])
+PAGES = sorted(
+    [*ROOT.glob("*.md"), *DOCS.rglob("*.md"), *ROOT.glob("roles/*/README.md"), *ROOT.glob("tests/*/README.md")]
+)
 RUNBOOKS = sorted(DOCS.glob("runbooks/*/*.md"))
 DISASTER_RUNBOOKS = [page for page in RUNBOOKS if page.parent.name == "disasters"]
 SECTIONS = ["Symptom", "Impact", "Diagnosis", "Resolution", "Verification", "Escalation"]
