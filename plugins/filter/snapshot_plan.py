@@ -15,7 +15,7 @@ name: snapshot_plan
 short_description: Derive the schedule and the retention of snapshots from a recovery point objective
 version_added: 1.1.0
 description:
-  - The role C(vault_snapshot) takes its defaults from this filter. C(docs/reference/backup-rules.md) has the rules.
+  - The role C(vault_snapshot) takes its defaults from this filter. C(docs/reference/rpo.md) has the rules.
 author: the custodes.security_dr authors (@custodes)
 positional: deployed, destinations, delay
 options:
