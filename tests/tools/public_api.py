@@ -120,7 +120,7 @@ def _list_formats() -> Entries:
     reference = ROOT / "docs" / "reference"
     for file in reference.glob("schemas/*.json"):
         yield from _list_schema(f"schema/{file.name.partition('.')[0]}", json.loads(file.read_text()))
-    # Other tests compare these two pages with the code.
+    # `make format` generates the tables of these two pages from the code.
     for name, labels in re.findall(r"(?m)^\| `(\w+)` \|(.*?)\|", (reference / "metrics.md").read_text()):
         yield f"metric/{name}", {}
         yield from ((f"metric/{name}/{label}", {}) for label in re.findall(r"`(\w+)`", labels))

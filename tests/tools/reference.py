@@ -25,9 +25,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import name_runbook
 from lab.attacks import ATTACKS
 from lab.situations import SITUATIONS
-from tools import declared_alerts, metric_tables
+from tools import declared_alerts, field_tables, metric_tables
 from tools.checkout import ROOT
 from tools.earlier_names import earlier_names
+from tools.stored_formats import stored_formats
 from tools.variable_tables import playbook_variables, synonyms
 
 LIST = ROOT / "docs" / "reference" / "contents.md"
@@ -37,6 +38,10 @@ ALERTS = ROOT / "docs" / "reference" / "alerts.md"
 METRICS = ROOT / "docs" / "reference" / "metrics.md"
 UPGRADING = ROOT / "docs" / "reference" / "upgrading.md"
 VARIABLES = [ROOT / "docs" / "reference" / name for name in ("variables.md", "playbook-variables.md")]
+FORMATS = [
+    ROOT / "docs" / "reference" / name
+    for name in ("versioning.md", "recovery-record.md", "passed-over.md", "snapshot-manifest.md")
+]
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
 BUILDING_BLOCK = "custodes.security_dr.building_block"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
@@ -144,14 +149,14 @@ def needs() -> str:
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
     tables = [roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names, playbook_variables, synonyms]
-    tables += [needs, listeners, *metric_tables.TABLES.values()]
+    tables += [needs, listeners, stored_formats, *field_tables.TABLES, *metric_tables.TABLES.values()]
     generators = {table.__name__: table for table in tables}
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
-    files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, UPGRADING, RUNBOOKS, *VARIABLES]
+    files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, UPGRADING, RUNBOOKS, *VARIABLES, *FORMATS]
     texts = {path: regenerate(path) for path in files} | declared_alerts.generate()
     outdated = [path for path, text in texts.items() if path.read_text() != text]
     for path in outdated:

@@ -1,15 +1,17 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check that the reference pages list exactly the metrics and playbooks that exist."""
+"""Check that the reference pages list exactly the metrics, fields, formats and playbooks that exist."""
 
 from __future__ import annotations
 
 import re
 from pathlib import Path
 
+import pytest
+from tools import stored_formats
 from tools.metric_tables import TABLES
-from tools.reference import BUILDING_BLOCK, METRICS
+from tools.reference import BUILDING_BLOCK, FORMATS, METRICS, regenerate
 
 ROOT = Path(__file__).resolve().parents[2]
 REFERENCE = ROOT / "docs" / "reference"
@@ -25,6 +27,22 @@ def test_each_writer_of_metrics_has_a_table() -> None:
     call = re.compile(r"(?<!def )render_gauges\(")
     writers = {path for path in ROOT.glob("plugins/**/*.py") if call.search(path.read_text())}
     assert writers == {Path(str(module.__file__)).resolve() for module in TABLES}
+
+
+@pytest.mark.parametrize("page", FORMATS, ids=lambda page: page.name)
+def test_documented_fields_and_formats_match_the_code(page: Path) -> None:
+    assert page.read_text() == regenerate(page), "run `make format`"
+
+
+def test_each_version_of_a_format_has_a_row() -> None:
+    package = ROOT / "plugins" / "module_utils"
+    assignment = re.compile(r"(?m)^(?:[A-Z]\w*, )?((?:[A-Z]\w*_)?(?:FORMAT|VERSION)) = (?:.*, )?\d+$")
+    in_code = set()
+    for path in package.rglob("*.py"):
+        module = ".".join(path.relative_to(package).with_suffix("").parts)
+        in_code.update(f"{module}.{name}" for name in assignment.findall(path.read_text()))
+    in_table = {row.constant for row in stored_formats.read_rows() if row.constant}
+    assert in_table == in_code, "edit tests/tools/stored_formats.yml"
 
 
 def test_documented_playbooks_match_the_playbook_files() -> None:

@@ -46,12 +46,19 @@ class PassedOver(TypedDict):
     """A state that has, or may have, newer writes than the chosen one. See docs/reference/passed-over.md."""
 
     name: str
+    """Name of the snapshot, or an empty string if it is unknown."""
     store: str
+    """Store of the snapshot."""
     is_log: bool
+    """``true`` if the state is the archived log after that snapshot."""
     until: str | None
+    """Time until which the state has the cluster's writes."""
     reason: str
+    """One of the reasons. See docs/reference/passed-over.md#reasons."""
     detail: str
+    """Explanation of the reason."""
     request: str
+    """Name or time that restores the state from its store, or an empty string."""
 
 
 class DroppedLeases(TypedDict):

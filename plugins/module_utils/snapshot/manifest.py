@@ -55,42 +55,94 @@ class Manifest(TypedDict, total=False):
     """
 
     format: int | None
+    """Format version. A newer one is refused, and retention keeps its snapshot."""
     name: str | None
+    """File name of the snapshot."""
     taken_at: str | None
+    """Time at which the backup requested the snapshot."""
     taken_by: dict[str, str] | None
+    """Host and user of the backup."""
     cluster_name: str | None
+    """Name of the source cluster."""
     cluster_id: str | None
+    """ID of the source cluster."""
     product: str | None
+    """``Vault`` or ``OpenBao``."""
     vault_version: str | None
+    """Version of the server."""
     seal_type: str | None
+    """Seal type."""
     seal_key_id: str | None
+    """Key ID that the operator configured for the backup."""
     audit_stanzas: list[str] | None
+    """Headers of OpenBao's ``audit`` stanzas. The backup needs ``read`` on ``sys/config/state/sanitized`` to record
+    them.
+    """
     node: str | None
+    """Address of the leader."""
     index: int | None
+    """Raft index."""
     term: int | None
+    """Raft term."""
     size: int | None
+    """Size of the snapshot in bytes."""
     stored_size: int | None
+    """Size of the file in an encrypted store."""
     stored_sha256: str | None
+    """Checksum of the file in an encrypted store."""
     site: str | None
+    """With a second site: the agent's site."""
     site_generation: int | None
+    """With a second site: the generation of the agent's site record."""
     rpo_seconds: int | None
+    """The backup's recovery point objective, if it has one."""
     sha256: str | None
+    """Checksum of the snapshot."""
     key_counts: dict[str, int] | None
+    """Number of storage keys by prefix."""
     passport: object
+    """Metadata from inside the snapshot. See docs/reference/snapshot-manifest.md#passport."""
     dependencies: object
+    """Facts that the backup has read from the leader. See docs/reference/snapshot-manifest.md#dependencies."""
     flagged: str | None
+    """Reason why the snapshot was flagged. See docs/guides/backups.md#a-flagged-snapshot."""
     escrow_of: dict[str, object] | None
+    """Original snapshot that an escrow snapshot was created from. See
+    docs/guides/backups.md#escrow-survive-the-loss-of-the-kms-key.
+    """
     former_names: object
+    """Names of the clusters that this one has replaced, as confirmed by a recovery or with ``--accept-flagged``.
+    ``escrow_of`` repeats them, and the ``cluster_name`` of its source. See
+    docs/reference/snapshot-stores.md#several-clusters-in-one-store.
+    """
     copies: object
+    """The newest snapshot of each copy that would otherwise look like a predecessor."""
     since: object
+    """If a copy shares the store: the Unix time of this cluster's first known snapshot."""
     restored_at: object
+    """Unix time of the last recovery that the agent's host knows of. See
+    docs/reference/backup-rules.md#after-a-recovery.
+    """
     answered_at: object
+    """Time at which the leader began to send the snapshot, rounded up to the millisecond. The snapshot has no later
+    write.
+    """
     abandoned: object
+    """The kept snapshots of abandoned histories, each with the Unix time at which its 30 days began. See
+    docs/reference/backup-rules.md#abandoned-histories.
+    """
     follows: object
+    """Snapshots that were already stored, although their date is later. While that date is in the future, they count as
+    older.
+    """
     recipients: object
+    """(Internal) Hash of the age recipients of a configuration snapshot or a saved program."""
     replayed_to: object
+    """Only beside a downloaded file that includes the archived log: the end of that log."""
     state_size: object
+    """Bytes of the uncompressed database."""
     age: str
+    """In an encrypted store: the whole manifest, encrypted. See docs/reference/snapshot-stores.md#age."""
 
 
 @dataclass(frozen=True)

@@ -73,24 +73,55 @@ class Passport(TypedDict):
     """The fields of SCHEMA. Unknown values are empty or zero."""
 
     seal_type: str
+    """Seal type."""
     shares: int
+    """Number of unseal key shares (Shamir) or recovery key shares."""
     threshold: int
+    """Number of key shares that are required."""
     key_id: str
+    """ID of the auto-unseal key."""
     newer_key_id: str
+    """The key with which the seal encrypts, if a rotation has made it differ from ``key_id``."""
     key_generation: str
+    """Hash of the encrypted keys. The hash changes after a rekey or a change of the seal key, but not after ``operator
+    rotate``.
+    """
     key_check: str
+    """Value that the recovery uses to check whether the Shamir key shares are correct. It does not contain any key
+    material.
+    """
     recovery_key_mark: str
+    """Hash of the encrypted recovery key. It also changes with the seal key. ``escrow_of`` repeats it for the source of
+    an escrow snapshot.
+    """
     root_key_mark: str
+    """The same as ``recovery_key_mark``, for the root key."""
     cluster_mark: str
+    """Hash of an encrypted entry that is the same in all snapshots of a cluster."""
     leader_mark: str
+    """Hash of the leader's encrypted record, which changes after an election and after a restore."""
     product: str
+    """``Vault`` or ``OpenBao``, by the layout of the mount table. A snapshot of OpenBao 2.0 has Vault's layout, and
+    needs a manifest.
+    """
     nodes: list[str]
+    """Raft ID and cluster address of each node."""
     versions: list[str]
+    """All server versions that the cluster has run."""
     plugins: list[str]
+    """Names of the external plugins."""
     quotas: list[str]
+    """Names of the rate limit quotas."""
     leases: dict[str, int]
+    """Number of leases by path. Token leases of all namespaces are grouped under ``auth/NAME``. If there are too many
+    paths to list, ``other`` counts the leases of the remaining paths.
+    """
     sealed_namespaces: int
+    """Number of OpenBao namespaces with their own seal."""
     lasting_keys: int
+    """Number of storage keys that do not expire by design. Like ``key_counts``, it is readable in an encrypted store.
+    See docs/reference/backup-rules.md#lasting-keys.
+    """
 
 
 class PassportCollector:

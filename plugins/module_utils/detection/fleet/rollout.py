@@ -20,6 +20,7 @@ from ...base.untrusted import DataError, check_types
 from ...notify.events import SEVERITIES
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
+SUMMARY_FORMAT = 1
 MAX_SUMMARY_ITEMS = 10
 """Maximum number of findings, and of blind spots, to return for one host."""
 MAX_ROWS = 40
@@ -195,7 +196,7 @@ def _write(directory: Path, hosts: Hosts, earlier: Hosts, unfinished: Iterable[s
         raise FileError(f"Cannot create {directory}: {explain(error)}. Choose a directory that is writable.") from error
     hosts = {host: with_earlier_keys(entry, REPORTS["detect"]) for host, entry in hosts.items()}
     updated = now.strftime("%Y-%m-%dT%H:%M:%SZ")
-    write_json(directory / SUMMARY, {"version": 1, "updated": updated, "hosts": {**earlier, **hosts}})
+    write_json(directory / SUMMARY, {"version": SUMMARY_FORMAT, "updated": updated, "hosts": {**earlier, **hosts}})
     with new_file(directory / UNFINISHED) as file:
         file.write("".join(f"{host}\n" for host in unfinished).encode())
 

@@ -22,6 +22,7 @@ from ..prometheus.matchers import Labels, require
 from .api import Send
 from .routing import iter_silence_matchers
 
+FORMAT = 1
 RETENTION_SECONDS = 5 * 86400
 """Alertmanager's default --data.retention, after which it deletes an expired silence."""
 
@@ -29,7 +30,7 @@ RETENTION_SECONDS = 5 * 86400
 def build_receipt(receiver: str, kind: str, started_at: float, failed_requests: int) -> Labels:
     """Return the receipt for one integration type. `started_at` identifies the process of Alertmanager."""
     return {
-        "format": "1",
+        "format": str(FORMAT),
         "delivery_test_passed": receiver,
         "integration": kind,
         "started_at": f"{started_at:.3f}",

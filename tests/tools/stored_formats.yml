@@ -1,0 +1,126 @@
+---
+# The rows of the table of formats in docs/reference/versioning.md. `make format` takes each version from the code.
+#
+#   constant:  the version that the code writes, below plugins/module_utils
+#   field:     the version field, if it is not `format`
+#   is_read:   false for a report that the collection never reads
+#   retired:   the last version of a format that the code no longer writes
+- data: "[snapshot manifest](snapshot-manifest.md), configuration snapshot"
+  file: "`NAME.snap.json`"
+  constant: snapshot.manifest.FORMAT
+- data: "[archived Raft log](snapshot-stores.md#the-archived-log)"
+  file: "each object in `log/`"
+  constant: raft_log.segments.FORMAT
+- data: "restore test result"
+  file: "`NAME.restore-test.snap.json`"
+  constant: snapshot.manifest.FORMAT
+- data: "evidence of restore tests and proofs"
+  file: "`restore-evidence.snap.json`"
+  constant: catalog.evidence.FORMAT
+- data: "last result of `prove_vault` 1.1"
+  file: "`last-proof.snap.json`"
+  retired: 1
+- data: "state of the backup"
+  file: "`state.json`"
+  constant: backup.state.FORMAT
+- data: "state of the restore test"
+  file: "`state.json`"
+  constant: offline.restore_test.STATE_FORMAT
+- data: "[recovery record](recovery-record.md)"
+  file: "`recovery-TIME.json`"
+  constant: recovery.report.record.RECORD_FORMAT
+- data: "recovery journal"
+  file: "`journal.json`"
+  constant: recovery.engine.journal_formats.JOURNAL_FORMAT
+- data: "[record of the active site](../guides/second-site.md)"
+  file: "`/etc/custodes/site.json`"
+  constant: vault.sites.FORMAT
+- data: "recovery kit"
+  file: "`kit.json`"
+  constant: kit.directory.FORMAT
+- data: "[saved servers](saved-servers.md) in a kit"
+  file: "`servers.json`"
+  constant: kit.servers.FORMAT
+- data: "Helm release and CronJob in a kit"
+  file: "`kubernetes/namespace.json`, also for the encrypted files beside it"
+  constant: kit.namespace.FORMAT
+- data: "[record of the kit](assessment.md#the-kit) in a store"
+  file: "`kit-record.snap.json`"
+  constant: catalog.kit_record.FORMAT
+- data: "[note of a restore](backup-rules.md#after-a-recovery) on a node"
+  file: "`/etc/custodes/restored.json`"
+  constant: backup.restore_note.FORMAT
+- data: "[receipt of a delivery test](monitoring-assessment.md#evidence-on-receivers)"
+  file: "an expired silence in Alertmanager; one of another version proves nothing"
+  constant: monitoring.alertmanager.receipts.FORMAT
+- data: "stores that `protect_vault` has added to an agent"
+  file: "`/etc/custodes/protect_vault.json`"
+  constant: node.agent_jobs.ADDED_STORES_FORMAT
+- data: "restore marker"
+  file: "`marker.json`"
+  constant: recovery.restore.marker.FORMAT
+- data: "recovery lock on a node"
+  file: "`/run/vault-recovery.lock/ID`"
+  constant: node.lock.FORMAT
+- data: "recovery lock in a store"
+  file: "`recovery-lock-ID.snap.json`"
+  constant: snapshot.manifest.FORMAT
+- data: "lost-window record"
+  file: "`lost-window.json`"
+  constant: lost_window.job.FORMAT
+- data: "[drill record](drill-record.md) and drill journal"
+  file: "`drill-ID.json`, `open.json`"
+  constant: drill.versions.SCHEMA_VERSION
+  field: "`schema_version`"
+- data: "state of a drill's fault and of the DR cluster"
+  file: "`/run/custodes-drill/NAME.json`, `dr-cluster.restored`"
+  constant: drill.versions.SCHEMA_VERSION
+  field: "`schema_version`"
+- data: "detection baseline"
+  file: "`baseline.json`"
+  constant: detection.baseline.VERSION
+  field: "`baseline.version`"
+- data: "detection and watchdog state"
+  file: "`state.json`"
+  constant: detection.scan_state.FORMAT_VERSION
+  field: "`scan_state.format`"
+- data: "result of the daily sweep"
+  file: "`sweep.json`"
+  constant: detection.sweep.VERSION
+  field: "`version`"
+- data: "[accepted findings](host-assessment.md#accepting-a-finding)"
+  file: "`accepted.json`"
+  constant: detection.accepted.FORMAT
+- data: "[lines of the baseline's files](host-assessment.md#rows-and-ids)"
+  file: "`lines.txt`"
+  constant: detection.known_lines.FORMAT
+  field: "first line"
+- data: "checksums of the files that the collection has written on a host"
+  file: "`receipts.json`"
+  constant: base.receipts.FORMAT
+- data: "digest of a host's last rollout, which any rollout may replace"
+  file: "`installed.json`"
+  constant: detection.fleet.installation.FORMAT
+- data: "[assessment of the monitoring](monitoring-assessment.md#json)"
+  file: "`monitoring-assessment.json`"
+  constant: monitoring.assessment.job.FORMAT
+  is_read: false
+- data: "[assessment of the hosts](host-assessment.md#json)"
+  file: "`host-assessment.json`"
+  constant: detection.fleet.view.FORMAT
+  is_read: false
+- data: "summary of a detection rollout"
+  file: "`summary.json`"
+  constant: detection.fleet.rollout.SUMMARY_FORMAT
+  field: "`version`"
+- data: "workloads of [the alerts](../guides/monitoring.md#kubernetes)"
+  file: "the annotation `custodes/watched`"
+  constant: monitoring.pods.record.FORMAT
+- data: "[proof](../guides/proof.md)"
+  file: "`vault-proof.json`"
+  constant: offline.proof.run.FORMAT
+  is_read: false
+- data: "[assessment](assessment.md)"
+  file: "`vault-assessment.json`"
+  constant: assessment.job.FORMAT
+  is_read: false
