@@ -44,7 +44,7 @@
 - data: "Helm release and CronJob in a kit"
   file: "`kubernetes/namespace.json`, also for the encrypted files beside it"
   constant: kit.namespace.FORMAT
-- data: "[record of the kit](assessment.md#the-kit) in a store"
+- data: "[record of the kit](protection.md#the-record-of-the-kit) in a store"
   file: "`kit-record.snap.json`"
   constant: catalog.kit_record.FORMAT
 - data: "[note of a restore](backup-rules.md#after-a-recovery) on a node"
