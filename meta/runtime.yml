@@ -45,6 +45,8 @@ plugin_routing:
     # Without an action, ansible-core 2.16 looks for one by the text before the first underscore, and warns about the empty name.
     _monitoring_plan:
       action_plugin: ansible.builtin.normal
+    _ca_client_check:
+      action_plugin: ansible.builtin.normal
     _ca_forecast:
       action_plugin: ansible.builtin.normal
     _vault_agent_host:

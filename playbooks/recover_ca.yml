@@ -5,7 +5,8 @@
 #   ansible-playbook -i inventory custodes.security_dr.recover_ca -e ca_rotation_new=root-2027
 #
 # The rebuilt CA must be running. The playbook adds the new root to the trust store of every host and verifies that each
-# host trusts it. The playbook then reissues every certificate and verifies that no client rejects a server.
+# host trusts it. It stops if an endpoint names the lost root as a client CA, but not the new root.
+# The playbook then reissues every certificate and verifies that no client rejects a server.
 # The lost root stays trusted, because the certificates that it issued are still valid. Remove it later with
 # rotate_root_ca.yml. If a run is interrupted, run the same command again to resume. --check changes nothing.
 # ca_rotation_activate_tasks does not run: those tasks were written for the lost CA, and might re-sign a stolen key.

@@ -4,7 +4,8 @@
 #   ansible-playbook -i inventory custodes.security_dr.rotate_root_ca -e ca_rotation_old=root-2026 -e ca_rotation_new=root-2027
 #
 # The playbook creates the new root and adds it to the trust store of every host. The CA starts to sign with the
-# new root only after the playbook has verified that every host trusts it. The playbook then reissues and checks all
+# new root only after the playbook has verified that every host trusts it. The playbook also stops before that step if
+# an endpoint names the old root as a client CA, but not the new root. It then reissues and checks all
 # certificates. The old root stays trusted until you confirm its retirement with -e ca_rotation_retire=root-2026.
 #
 # If a host is unreachable, the playbook fails before any step that would break that host's TLS connections. If a run is

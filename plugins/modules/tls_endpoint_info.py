@@ -144,18 +144,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints as tls
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import IMPORT_ERROR, Bundle
 
-_ENDPOINT: dict[str, Any] = {
-    "host": {"type": "str", "required": True},
-    "port": {"type": "int", "default": 443},
-    "server_name": {"type": "str"},
-}
-
 
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            "endpoints": {"type": "list", "elements": "dict", "options": _ENDPOINT, "default": []},
+            "endpoints": {"type": "list", "elements": "dict", "options": tls.ENDPOINT_SPEC, "default": []},
             "files": {"type": "list", "elements": "path", "default": []},
             "ca_cert": {"type": "path", "required": True},
             "timeout": {"type": SECONDS, "default": 10.0},

@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connect
 from cryptography import x509
 from lab import Lab
 from lab.endpoint import TlsServer, connect, keep_connecting
+from lab.mutual_tls import MutualTlsServer
 from lab.pki import Authority, write_private
 from lab.playbook import Finished, Playbook
 
@@ -470,6 +471,27 @@ def test_roots_in_files_are_rotated(tmp_path: Path) -> None:
     # Nothing changes on the controller.
     assert result.output.count("changed=0") == 1
     site.server.stop()
+
+
+@pytest.mark.extra
+@pytest.mark.parametrize("playbook", [ROTATE, pytest.param(RECOVER, marks=pytest.mark.weekly)])
+def test_a_server_with_its_own_client_cas_gets_the_new_root_first(tmp_path: Path, playbook: str) -> None:
+    site = FileCaSite(
+        tmp_path, Authority(tmp_path / "old", "old root"), Authority(tmp_path / "new", "new root"), "here"
+    )
+    site.server.stop()
+    without_setting = {"trust_store_bundles": [{"path": str(site.bundle("here"))}]}
+    with MutualTlsServer(tmp_path / "server.pem", site.bundle("here-app")) as server:
+        endpoints = [{"host": "127.0.0.1", "port": server.port}]
+        variables = {**site.rotate.variables, "ca_rotation_endpoints": endpoints}
+        run = replace(site.rotate, name=playbook, variables=variables).run
+        assert_refused(run(**without_setting), f"127.0.0.1:{server.port} names", "trust_store_bundles")
+        assert not (tmp_path / "signs").exists()
+        assert site.renewed_hosts() == []
+
+        resumed = run()
+        assert resumed.rc == 0, resumed.output
+        assert (site.roots("here-app"), site.renewed_hosts()) == (["old root", "new root"], ["here"])
 
 
 @pytest.mark.extra

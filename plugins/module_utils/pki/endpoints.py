@@ -30,6 +30,13 @@ with suppress(ImportError):
     from cryptography.hazmat.primitives.asymmetric import rsa
     from OpenSSL import SSL
 
+ENDPOINT_SPEC: dict[str, Any] = {
+    "host": {"type": "str", "required": True},
+    "port": {"type": "int", "default": 443},
+    "server_name": {"type": "str"},
+}
+"""The suboptions of a module's option `endpoints`."""
+
 
 @dataclass(frozen=True)
 class Endpoint:
@@ -96,7 +103,6 @@ def fetch_peer_chain(
     Raises OSError, or SSL.Error if the handshake fails before the server proves that it has the private key.
     """
     with (connect or socket.create_connection)((endpoint.host, endpoint.port), timeout) as sock:
-        deadline = time.monotonic() + timeout
         context = SSL.Context(SSL.TLS_CLIENT_METHOD)
         context.set_verify(SSL.VERIFY_NONE)
         if endpoint.key_type:
@@ -104,26 +110,42 @@ def fetch_peer_chain(
             context.set_max_proto_version(SSL.TLS1_2_VERSION)
             context.set_cipher_list(f"a{endpoint.key_type}".encode())
         connection = SSL.Connection(context, sock)
-        name = normalize_server_name(endpoint.server_name or endpoint.host)
-        if not _is_address(name):
-            connection.set_tlsext_host_name(name.encode("idna"))
-        connection.set_connect_state()
-        sock.setblocking(False)
         handshake_error = None
         try:
-            with disconnect_after(sock, deadline):
-                _handshake(connection, sock, deadline)
+            shake_hands(connection, sock, endpoint, timeout)
         except SSL.Error as error:
             # A TLS 1.2 server sends its certificate before it rejects a client without a client certificate, so the
             # chain is still usable. If the local OpenSSL ended the handshake (for example, because of weak
             # parameters), clients would fail too, so raise the error.
-            if not (_is_ended_by_server(error) and _has_proven_key(connection)):
+            if not (is_ended_by_server(error) and _has_proven_key(connection)):
                 raise
             handshake_error = error
         chain = [certificate.to_cryptography() for certificate in connection.get_peer_cert_chain() or ()]
         if handshake_error and not chain:
             raise handshake_error
         return chain
+
+
+def shake_hands(connection: SSL.Connection, sock: socket.socket, endpoint: Endpoint, timeout: float) -> None:
+    """Run a client's handshake within `timeout` seconds. Raises OSError, UnicodeError and SSL.Error."""
+    deadline = time.monotonic() + timeout
+    name = normalize_server_name(endpoint.server_name or endpoint.host)
+    if not _is_address(name):
+        connection.set_tlsext_host_name(name.encode("idna"))
+    connection.set_connect_state()
+    sock.setblocking(False)
+    with disconnect_after(sock, deadline):
+        _handshake(connection, sock, deadline)
+
+
+def describe_failure(endpoint: Endpoint, timeout: float, error: Exception) -> str:
+    """Return a sentence for an error of the connection or of `shake_hands`."""
+    if isinstance(error, TimeoutError):
+        return f"{endpoint.name} did not respond within {timeout:g} s."
+    if isinstance(error, SSL.Error):
+        return f"{endpoint.name} did not complete a TLS handshake: {_error_text(error)}."
+    reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
+    return f"{endpoint.name} cannot be reached: {reason}."
 
 
 def verify_endpoints(
@@ -177,18 +199,14 @@ def _try_fetch(
     """Return the chain, and the problem to report if it is empty."""
     try:
         return fetch_chain(endpoint, timeout), f"{endpoint.name} presented no certificate."
-    except TimeoutError:
-        return [], f"{endpoint.name} did not respond within {timeout:g} s."
     except SSL.Error as error:
         # A server without a certificate of the requested key type refuses the handshake. Some servers only close the
         # connection, but so does a server that is busy.
         if endpoint.key_type and retries and "alert" not in _error_text(error).lower():
             return _try_fetch(endpoint, timeout, fetch_chain, retries - 1)
-        problem = f"{endpoint.name} did not complete a TLS handshake: {_error_text(error)}."
-        return [], "" if endpoint.key_type else problem
+        return [], "" if endpoint.key_type else describe_failure(endpoint, timeout, error)
     except (OSError, UnicodeError) as error:
-        reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-        return [], f"{endpoint.name} cannot be reached: {reason}."
+        return [], describe_failure(endpoint, timeout, error)
     except (ValueError, x509.InvalidVersion) as error:
         return [], f"A certificate cannot be parsed: {type(error).__name__}: {error}."
 
@@ -237,7 +255,7 @@ def _handshake(connection: SSL.Connection, sock: socket.socket, deadline: float)
             raise TimeoutError
 
 
-def _is_ended_by_server(error: Exception) -> bool:
+def is_ended_by_server(error: Exception) -> bool:
     """Return whether the server ended the handshake, with an alert or by closing the connection."""
     text = _error_text(error).lower()
     return isinstance(error, SSL.SysCallError) or "alert" in text or "eof" in text

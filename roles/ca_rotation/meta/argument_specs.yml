@@ -82,7 +82,7 @@ argument_specs:
         default: []
       ca_rotation_wait:
         description:
-          - Time to wait for servers to present their new certificates, and for each cert-manager issuance and for trust-manager, in seconds.
+          - Time to wait for servers to load their new certificates and client CAs, for each cert-manager issuance and for trust-manager, in seconds.
           - Also accepts a duration, such as V(90s).
         type: raw
         default: 60

@@ -55,3 +55,9 @@
       vars:
         __ca_rotation_unread: "{{ __ca_rotation_dry_scan.certificates | rejectattr('serial', 'defined') | list }}"
       when: __ca_rotation_unread | length > 0
+
+- name: Find the endpoints that need the new root as a client CA
+  ansible.builtin.import_tasks: check_client_cas.yml
+  vars:
+    __ca_rotation_stage: planned
+  when: ansible_check_mode

@@ -75,3 +75,9 @@
 
 - name: Check the new root
   ansible.builtin.include_tasks: check_roots.yml
+
+- name: Find the endpoints that need the new root as a client CA
+  ansible.builtin.import_tasks: check_client_cas.yml
+  vars:
+    __ca_rotation_stage: planned
+  when: ansible_check_mode

@@ -13,3 +13,8 @@
   vars:
     __ca_rotation_configmap_options: "{{ __ca_rotation_configmap_check }}"
   when: ca_rotation_configmaps | length > 0
+
+- name: Fail if an endpoint would reject the clients of the new root
+  ansible.builtin.import_tasks: check_client_cas.yml
+  vars:
+    __ca_rotation_stage: trusted

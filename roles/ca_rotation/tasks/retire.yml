@@ -2,7 +2,7 @@
 - name: Show how to retire the old root
   ansible.builtin.debug:
     msg: >-
-      All hosts trust {{ ca_rotation_new }}, and all servers use it. The old root was not removed from any host or ConfigMap. Client
+      All hosts trust {{ ca_rotation_new }}, and all listed servers use it. The old root was not removed from any host or ConfigMap. Client
       certificates were not checked. When nothing else needs {{ ca_rotation_old }}, run the playbook again with
       ca_rotation_retire set to that name.
   when: ca_rotation_retire | length == 0

@@ -39,8 +39,15 @@
   loop: "{{ __ca_rotation_bundles }}"
   register: __ca_rotation_endpoint_scan
 
+# An endpoint may have been unreachable before the reissue, or the reissue may have replaced its file of client CAs.
+- name: Fail if an endpoint rejects the clients of the new root
+  ansible.builtin.import_tasks: check_client_cas.yml
+  vars:
+    __ca_rotation_stage: reissued
+
 - name: Show the verification result
   ansible.builtin.debug:
     msg: >-
-      All {{ ca_rotation_endpoints | length }} servers chain to the new root, and clients on all
-      {{ __ca_rotation_clients | length }} hosts accept their certificates.{{ ' Every ConfigMap has the new root.' if ca_rotation_configmaps else '' }}
+      All {{ ca_rotation_endpoints | length }} listed servers chain to the new root, and verify with the trust stores of all
+      {{ __ca_rotation_clients | length }} hosts.{{ ' Every ConfigMap has the new root.' if ca_rotation_configmaps else '' }}
+      {{ __ca_rotation_client_cas.summary }}
