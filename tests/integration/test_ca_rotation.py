@@ -480,6 +480,10 @@ def test_a_server_with_its_own_client_cas_gets_the_new_root_first(tmp_path: Path
         tmp_path, Authority(tmp_path / "old", "old root"), Authority(tmp_path / "new", "new root"), "here"
     )
     site.server.stop()
+    # A recovery keeps the lost root in a bundle only if the inventory lists it.
+    inventory = json.loads((tmp_path / "inventory.json").read_text())
+    inventory["all"]["vars"] = {"trust_store_roots": [{"name": "old", "content": site.old.ca_file.read_text()}]}
+    (tmp_path / "inventory.json").write_text(json.dumps(inventory))
     without_setting = {"trust_store_bundles": [{"path": str(site.bundle("here"))}]}
     with MutualTlsServer(tmp_path / "server.pem", site.bundle("here-app")) as server:
         endpoints = [{"host": "127.0.0.1", "port": server.port}]

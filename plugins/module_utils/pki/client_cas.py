@@ -104,7 +104,9 @@ def _judge_handshake(endpoint: str, handshake: Handshake, cas: KnownCas) -> Find
     if intermediates:
         evidence = f"{endpoint} names an intermediate of the old root ({intermediates}) and unknown CAs."
         return Finding(Verdict.UNKNOWN, evidence)
-    return Finding(Verdict.UNKNOWN, f"{endpoint} names other client CAs than the new root, and their roots are unknown.")
+    return Finding(
+        Verdict.UNKNOWN, f"{endpoint} names other client CAs than the new root, and their roots are unknown."
+    )
 
 
 def _describe_named(subjects: dict[Name, str], named: frozenset[Name]) -> str:

@@ -132,7 +132,8 @@ def _summarize(findings: Sequence[Finding]) -> str:
     if all(verdict is Verdict.NOT_ASKED for verdict in verdicts):
         return "No endpoint asked for a client certificate in its handshake."
     summary = (
-        f"{verdicts.count(Verdict.NAMES_NEW_ROOT)} of {len(verdicts)} endpoints name the new root as a client CA, and "
-        f"{verdicts.count(Verdict.NOT_ASKED)} did not ask for a client certificate. No client certificate was tested."
+        f"{verdicts.count(Verdict.NAMES_NEW_ROOT)} of {len(verdicts)} endpoints are known to name the new root as a "
+        f"client CA, and {verdicts.count(Verdict.NOT_ASKED)} did not ask for a client certificate. "
+        "No client certificate was tested."
     )
     return f"{summary} {_describe_unknown(findings)}".rstrip()
