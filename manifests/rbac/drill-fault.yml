@@ -19,3 +19,11 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list]
+  # Only for a workload that runs Vault or OpenBao, to read its seal. Name its pods.
+  # - apiGroups: [""]
+  #   resources: [pods]
+  #   verbs: [get]
+  # - apiGroups: [""]
+  #   resources: [pods/exec]
+  #   resourceNames: [vault-0, vault-1, vault-2]
+  #   verbs: [get, create]

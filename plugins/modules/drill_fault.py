@@ -16,6 +16,10 @@ description:
   - The timer is a transient systemd timer, or a background process on hosts without systemd. If its rollback
     fails or hangs, the timer retries until the rollback succeeds.
   - If the fault has no effect, the module rolls it back immediately and fails.
+  - The module refuses a fault that can stop or restart a Vault or OpenBao server, unless the server confirms that it
+    has auto-unseal.
+  - A rollback is done when the stopped services answer as they did before the fault. A Vault or OpenBao server must
+    be unsealed.
   - In check mode, the module only checks that the fault can be injected.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -43,7 +47,7 @@ options:
     default: injected
   systemd_unit:
     description:
-      - Systemd unit to stop. The rollback starts the unit again.
+      - Systemd unit to stop. The rollback starts the unit again, and the units that systemd has stopped with it.
     type: str
   kubernetes:
     description:
@@ -52,6 +56,7 @@ options:
       - The fault is active when no pod of the workload's selector is left, including terminating pods. Evicted and
         completed pods do not count. The service is healthy when every replica is a ready pod.
       - The module refuses a StatefulSet that deletes its volumes when it is scaled down.
+      - If a pod runs a Vault or OpenBao server, the module needs C(pods/exec) to read its seal.
       - Pause any controller that would scale the workload up again. A HorizontalPodAutoscaler pauses at 0 replicas.
     type: dict
     suboptions:
@@ -160,6 +165,12 @@ stopped:
   description: Whether O(stop_condition) was met. The message has the reason.
   returned: if the module fails and O(stop_condition) was met
   type: bool
+  sample: true
+rollback_failed:
+  description: Whether the rollback failed, so that the service may still be down.
+  returned: if the rollback fails
+  type: bool
+  version_added: 1.5.0
   sample: true
 would_stop:
   description: Reason why O(stop_condition) would prevent the injection now, or an empty string.

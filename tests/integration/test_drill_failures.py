@@ -17,6 +17,9 @@ from pathlib import Path
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import NOT_ROLLED_BACK
 from integration.test_dr_drill import create_signer, find_part, join_findings, read_newest_record
 from lab import Lab
 from lab.drill import DrillLab, dr_host
@@ -187,6 +190,29 @@ def test_missing_isolation_fault_without_effect_and_lost_alert_fail_their_parts(
     assert [node.health() for node in site.dr.nodes] == [501, 501, 501]
     assert "The fault had no effect and was rolled back" in join_findings(record)
     assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(record)
+
+
+@pytest.mark.weekly
+def test_a_ca_that_does_not_return_is_reported_instead_of_the_renewal(site: DrillLab, tmp_path: Path) -> None:
+    site.prepare("certificates")
+    fault = site.variables["dr_drill_certificates_fault"]
+    # With this check, only the server itself can show that the rollback has failed.
+    flag, port = tmp_path / "up", site.ca.nodes[0].address.rpartition(":")[2]
+    flag.touch()
+    commands = {
+        "inject": ["sh", "-c", 'rm "$0"; exec "$@"', str(flag), *fault["commands"]["inject"]],
+        "rollback": ["touch", str(flag)],
+        "check": ["sh", "-c", 'test -e "$0"', str(flag), port],
+    }
+    overrides = {"dr_drill_certificates_fault": {**fault, "commands": commands}, "dr_drill_fault_wait": 2}
+    run = site.drill_playbook(dr_drill_records=str(tmp_path / "records"), **overrides).run("--tags", "certificates")
+    site.prepare("certificates")
+    site.ca.wait_active()
+    assert FaultInjector(Path(fault["directory"])).roll_back(Fault("certificates", "", [], [], []), 30)["changed"]
+    assert run.rc == 2
+    record = read_newest_record(tmp_path / "records")
+    assert record["abort_reason"].startswith(NOT_ROLLED_BACK)
+    assert "dr_drill_certificates_renew" not in join_findings(record)
 
 
 def test_restore_is_refused_if_the_dr_cluster_is_not_empty(

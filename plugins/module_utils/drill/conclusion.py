@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..base.text import escape_line
 from .data_loss import judge_loss
-from .part import WOULD_ABORT
+from .part import NOT_ROLLED_BACK, WOULD_ABORT
 from .record import FAILED, PASSED
 from .settings import Json, Settings
 
@@ -38,8 +38,9 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
     messages = [*(task.get("msg") for task in tasks), outcome["record"].get("metrics_problem")]
     if errors := " ".join(dict.fromkeys(filter(None, messages))):
         failure = (
-            f"{errors} The record {file} was written. Sign an unsigned record with the drill_signature module "
-            "(docs/guides/drills.md#records). The next drill writes the report and the metrics again."
+            f"{_report_rollback(record)}{errors} The record {file} was written. Sign an unsigned record with the "
+            "drill_signature module (docs/guides/drills.md#records). The next drill writes the report and the metrics "
+            "again."
         )
         return {"summary": summary, "ping": False, "passed": passed, "failure": failure}
     # A run that --tags limits to some parts must not hide that the other parts are overdue.
@@ -55,12 +56,22 @@ def _warn_of_aborts(record: Json) -> list[str]:
     return [f"WARNING: {_end_sentence(reason)} {advice}" for reason in reasons]
 
 
+def _report_rollback(record: Json) -> str:
+    """Return the sentences with which an error begins after a failed rollback, or an empty string."""
+    reason = record["abort_reason"] or ""
+    if not reason.startswith(NOT_ROLLED_BACK):
+        return ""
+    return f"A service may still be down, because {_end_sentence(escape_line(reason))} "
+
+
 def _explain(record: Json, summaries: Json, file: str) -> str:
     """The open findings cannot explain this run, because they include those of earlier runs."""
     failed = [part["name"] for part in record["parts"] if part["verdict"] == FAILED]
     causes = [_end_sentence(summaries[name]) for name in failed]
     reason = [f"Reason: {_end_sentence(record['abort_reason'])}"] if record["abort_reason"] else []
     first = f"The {record['mode']} {'was aborted' if reason else 'completed'} and has not passed."
+    if rollback := _report_rollback(record):
+        first, reason = rollback + first, []
     return " ".join([first, *causes, *reason, f"The record is {file}."])
 
 

@@ -27,9 +27,10 @@ from ..base.paths import open_private_directory, remove_file
 from ..base.renamed import DRILL_PARTS
 from ..base.times import format_exact_time
 from ..base.untrusted import MAX_BYTES
-from . import earlier, watcher
+from . import answers, earlier, watcher
+from .affected import Affected, find_affected
 from .fault_commands import Fault, Run, run_command
-from .kubernetes_fault import kubernetes_fault
+from .kubernetes_fault import KubernetesFault, kubernetes_fault
 from .rollback_timer import RollbackTimer
 from .stop_condition import StopCondition
 from .versions import SCHEMA_VERSION, check_version
@@ -79,17 +80,18 @@ class FaultInjector:
             condition is met before the fault is confirmed, the dict also has ``stop_reason``.
 
         Raises:
-            DrillError: the service is not healthy, the timer cannot be started, or the fault is not in effect in time.
+            DrillError: the service is not healthy, a Vault server could stay sealed, the timer cannot be started, or
+                the fault is not in effect in time.
             FileError: the state cannot be written.
         """
         saved_state = self._state_if_active(fault)
         if saved_state is not None:
             return {"changed": False, "fault": _build_result(saved_state)}
         self.roll_back(fault, wait)
-        fault = self.check(fault)
+        fault, affected = self._prepare(fault)
         if condition:
             condition.start()
-        state = fault.to_state()
+        state = {**fault.to_state(), "answers": answers.note_answers(affected)}
         self._delete_state(fault.name)
         self._write_state(fault.name, state)
         try:
@@ -113,7 +115,7 @@ class FaultInjector:
             try:
                 self.roll_back(fault, wait)
             except DrillError as error:
-                raise DrillError(f"The fault is not confirmed: {problem} {error}") from None
+                raise DrillError(f"{error} Before the rollback, the fault was not confirmed: {problem}") from None
             raise DrillError(f"{fault.NOT_IN_EFFECT} and was rolled back: {problem}")
         state["confirmed_at"] = format_exact_time(self._now())
         self._write_state(fault.name, state)
@@ -128,14 +130,20 @@ class FaultInjector:
 
     def check(self, fault: Fault) -> Fault:
         """Return the fault to inject, and change nothing. Raises DrillError if the fault cannot be injected."""
+        return self._prepare(fault)[0]
+
+    def _prepare(self, fault: Fault) -> tuple[Fault, Affected]:
         _check_name(fault.name)
         try:
-            return fault.prepare(self._run, self._timer.command_prefix())
+            fault = fault.prepare(self._run, self._timer.command_prefix())
+            # A workload stops nothing on this host, and its own `prepare` has read the seals in its pods.
+            affected = Affected() if isinstance(fault, KubernetesFault) else find_affected(fault, self._run)
+            return fault.also_starting(affected.active_units), affected
         except DrillError as error:
             raise DrillError(f"Nothing was injected: {error}") from None
 
     def roll_back(self, fault: Fault, wait: float) -> dict[str, Any]:
-        """Roll the fault back, wait until the service is healthy, and stop the rollback timer.
+        """Roll the fault back, wait until the service answers as it did before, and stop the rollback timer.
 
         In the result, ``rolled_back_by`` is normally ``drill``. It is ``timer`` if the rollback timer ran first, and
         ``other`` if the service recovered before either the drill or the timer rolled the fault back. It is
@@ -158,7 +166,9 @@ class FaultInjector:
         try:
             return {**self._roll_back(fault, state, wait), "stop_reason": state["stop_reason"]}
         except DrillError as error:
-            raise StoppedError(f"The stop condition is met: {state['stop_reason']}. {error}") from None
+            raise _mark_failed_rollback(
+                StoppedError(f"{error} The stop condition is met: {state['stop_reason']}.")
+            ) from None
 
     def _start_watcher(self, fault: Fault, state: dict[str, Any], condition: StopCondition) -> str:
         """Return the reason why the watcher cannot start, or an empty string."""
@@ -212,23 +222,28 @@ class FaultInjector:
         problem = self._wait(fault.undo, wait, _RETRY_SECONDS)
         if problem:
             timer = "has already run" if timer_file.exists() else "stays active, and retries until it succeeds"
-            raise DrillError(
+            message = (
                 f"Cannot roll back the fault within {wait:g} s: {problem} The fault may still be active. The rollback "
                 f"timer on this host {timer}. To roll back manually: {fault.show(fault.rollback)} (the complete "
                 f"command is in {self._state_file(fault.name)})."
             )
+            raise _mark_failed_rollback(DrillError(message))
         if "rolled_back_by" not in state:
             state.update(rolled_back_at=format_exact_time(self._now()), rolled_back_by=rolled_back_by)
             if timer_file.exists():
                 state.update(rolled_back_at=timer_file.read_text().strip(), rolled_back_by="timer")
-        problem = self._wait(fault.why_unhealthy, wait)
+        # The state of an earlier release has no answers.
+        before = state.get("answers", {})
+        problem = self._wait(lambda run: fault.why_unhealthy(run) or answers.why_different(run, before), wait)
         if problem:
             # Otherwise, the next attempt would attribute the rollback to another tool.
             self._write_state(fault.name, state)
-            raise DrillError(
+            message = (
                 f"The service is not healthy after the rollback: '{fault.show(fault.rollback)}' was run. After "
-                f"{wait:g} s, {problem} Check the service log."
+                f"{wait:g} s, {problem} Check the service log, and repair the service. If it only needs more time, "
+                "increase the wait option (dr_drill_fault_wait)."
             )
+            raise _mark_failed_rollback(DrillError(message))
         self._timer.stop(fault.name, state)
         watcher.stop(state)
         self._delete_state(fault.name)
@@ -331,6 +346,11 @@ class FaultInjector:
         remove_file(self._state_file(name))
         remove_file(self._timer_file(name))
         remove_file(self._stop_file(name))
+
+
+def _mark_failed_rollback(error: DrillError) -> DrillError:
+    error.fields = {**error.fields, "rollback_failed": True}
+    return error
 
 
 def _check_name(name: str) -> None:

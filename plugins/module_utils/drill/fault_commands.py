@@ -8,7 +8,7 @@ from __future__ import annotations
 import shlex
 import subprocess
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
 from ..base.command_output import hide_in_output
@@ -96,7 +96,28 @@ class Fault:
 
     def is_same(self, other: Fault) -> bool:
         """Return whether both faults stop the same service."""
+        if self._stops_one_unit:
+            # The rollback of the injected fault also names the units that stopped with this one.
+            return list(self.rollback) == list(other.rollback[:3])
         return list(self.rollback) == list(other.rollback)
+
+    def also_starting(self, units: Sequence[str]) -> Fault:
+        """Return the fault with a rollback that also starts `units`. A custom rollback stays unchanged.
+
+        systemd stops the units that require a unit, but does not start them again with it.
+        """
+        if not self._stops_one_unit:
+            return self
+        return replace(self, rollback=[*self.rollback, *(unit for unit in units if unit != self.rollback[2])])
+
+    @property
+    def _stops_one_unit(self) -> bool:
+        unit = list(self.inject[2:3])
+        return list(self.inject) == ["systemctl", "stop", *unit] and list(self.rollback) == [
+            "systemctl",
+            "start",
+            *unit,
+        ]
 
     def to_state(self) -> dict[str, Any]:
         """Return the values that a later rollback needs."""

@@ -17,6 +17,8 @@ from ..base.untrusted import DataError, load_json
 from ..net.kubectl import Kubectl, explain_failure
 from ..net.kubernetes_objects import get_condition, get_field, get_phase
 from .fault_commands import REPAIR_FIRST, Fault, Run, describe_failure
+from .pod_containers import CONTAINERS, STATUS_SCRIPT, runs_server
+from .seal_safety import SEAL_STATUS, make_refusal, why_stays_sealed
 
 _MAX_NAMES = 5
 _WORKLOAD = {
@@ -28,7 +30,9 @@ _WORKLOAD = {
     },
     "status": {"readyReplicas": int},
 }
-_PODS = {"items": [{"metadata": {"name": str}, "status": {"phase": str, "conditions": [dict]}}]}
+_POD = {"metadata": {"name": str}, "spec": {"containers": CONTAINERS}, "status": {"phase": str, "conditions": [dict]}}
+_PODS = {"items": [_POD]}
+_SEALED_EXIT_STATUS = 2
 _OPERATORS = {"In": "{0} in ({1})", "NotIn": "{0} notin ({1})", "Exists": "{0}", "DoesNotExist": "!{0}"}
 
 
@@ -55,7 +59,8 @@ class KubernetesFault(Fault):
             like_timer: prefix that runs a command with the environment of the rollback timer.
 
         Raises:
-            DrillError: kubectl fails, a permission is missing, or the workload is unhealthy or would lose its volumes.
+            DrillError: kubectl fails, a permission is missing, or the workload is unhealthy, would lose its volumes,
+                or runs a Vault server that could stay sealed.
         """
         kubectl = self._choose_options(run)
         spec = kubernetes_fault(self.name, self.target, kubectl)._read_workload(run)["spec"]  # noqa: SLF001 - same class
@@ -77,12 +82,16 @@ class KubernetesFault(Fault):
         problem = fault._why_not_ready(run)  # noqa: SLF001 - same class
         if problem:
             raise DrillError(f"{problem} {REPAIR_FIRST}")
+        fault._check_seals(run)  # noqa: SLF001 - same class
         return fault
 
     def why_unhealthy(self, run: Run) -> str:
-        """Return an empty string only if every desired replica is a ready pod that is not terminating."""
+        """Return an empty string only if every desired replica is a ready pod that is not terminating.
+
+        A Vault server must also be unsealed, because its readiness probe may accept a sealed one.
+        """
         try:
-            return self._why_not_ready(run)
+            return self._why_not_ready(run) or self._why_sealed(run)
         except DrillError as error:
             return str(error)
 
@@ -159,6 +168,42 @@ class KubernetesFault(Fault):
             return f"{self._label} has {ready} of {desired} ready replicas. Pods: {_list_pods(pods) or 'none'}."
         return self._why_unobserved(workload)
 
+    def _check_seals(self, run: Run) -> None:
+        for pod, container in self._list_vault_containers(run):
+            try:
+                reason = why_stays_sealed(self._read_seal_status(run, pod, container))
+            except DrillError as error:
+                reason = f"its seal cannot be read: {error}"
+            if reason:
+                raise make_refusal(f"the Vault or OpenBao server in the pod {pod}", reason)
+
+    def _why_sealed(self, run: Run) -> str:
+        for pod, container in self._list_vault_containers(run):
+            if self._read_seal_status(run, pod, container).get("sealed") is not False:
+                return f"the Vault or OpenBao server in the pod {pod} is sealed."
+        return ""
+
+    def _list_vault_containers(self, run: Run) -> list[tuple[str, str]]:
+        """Return the names of the pod and of the container for each server."""
+        return [
+            (name, container["name"])
+            for name, pod in self._find_pods(run, self._read_workload(run)).items()
+            for container in get_field(pod, "spec", "containers") or ()
+            if runs_server(container)
+        ]
+
+    def _read_seal_status(self, run: Run, pod: str, container: str) -> Any:
+        argv = [*self.kubectl, "exec", f"pod/{pod}", f"--container={container}", "--", "sh", "-c", STATUS_SCRIPT]
+        status, output = run(argv)
+        if status == _SEALED_EXIT_STATUS and '"sealed": true' in output:
+            return {"sealed": True}
+        if status != 0:
+            raise DrillError(self._describe(argv, status, output))
+        try:
+            return load_json(output, SEAL_STATUS) or {}
+        except DataError as error:
+            raise DrillError(f"Cannot read the output of '{self.show(argv)}': {error}.") from error
+
     def _why_unobserved(self, workload: Mapping[str, Any]) -> str:
         observed = get_field(workload, "status", "observedGeneration")
         if isinstance(observed, int) and observed < (get_field(workload, "metadata", "generation") or 0):
@@ -176,10 +221,14 @@ class KubernetesFault(Fault):
         return workload
 
     def _read_pods(self, run: Run, workload: Mapping[str, Any]) -> dict[str, str]:
-        """Return the state of each pod by name. Evicted and completed pods run nothing and can stay for weeks."""
+        """Return the state of each pod by name."""
+        return {name: _get_state(pod) for name, pod in self._find_pods(run, workload).items()}
+
+    def _find_pods(self, run: Run, workload: Mapping[str, Any]) -> dict[str, Any]:
+        """Return each pod by name. Evicted and completed pods run nothing and can stay for weeks."""
         pods = self._get(run, _PODS, "pods", f"--selector={_format_selector(workload['spec']['selector'])}")
-        states = {get_field(pod, "metadata", "name") or "": _get_state(pod) for pod in pods.get("items") or []}
-        return {name: state for name, state in states.items() if state not in ("Succeeded", "Failed")}
+        running = [pod for pod in pods.get("items") or [] if _get_state(pod) not in ("Succeeded", "Failed")]
+        return {get_field(pod, "metadata", "name") or "": pod for pod in running}
 
     def _get(self, run: Run, schema: object, *arguments: str) -> Any:
         argv = [*self.kubectl, "get", *arguments, "--output=json"]

@@ -21,6 +21,9 @@ Result = dict[str, Any]
 WOULD_ABORT = "A drill would abort now: "
 """The beginning of a deviation of a rehearsal. It is no failure, because the alert may end before the drill."""
 
+NOT_ROLLED_BACK = "the rollback failed in the part "
+"""The beginning of the abort reason of a drill that has left a service down."""
+
 _MAX_REASON_LENGTH = 10_000
 _EARLY_ROLLBACK_MESSAGES = {
     "timer": "The rollback timer rolled the fault back before the part was finished. The measured value is invalid.",
@@ -84,7 +87,24 @@ def merge_fault(result: Result, task: Mapping[str, Any]) -> Result:
         failure = f"The drill was stopped during the fault: {reason}." if "stop_reason" in task else reason
         stop = {"stop_reason": reason, "failure_reason": failure, "measured": None}
         result = {**merge(result, {"deviations": earlier}), **stop}
-    return merge(result, result_from_fault(task, result.get("fault")))
+    updates = result_from_fault(task, result.get("fault"))
+    if is_failed_rollback(task, result.get("fault")):
+        # A service may still be down. That is more urgent than any earlier failure, and can be its cause.
+        failure = updates["failure_reason"]
+        earlier_failures = result.get("failure_reason", "").replace(failure, "").strip()
+        result = {**result, "failure_reason": failure, "rollback_failure": failure}
+        return merge(result, {"failure_reason": earlier_failures})
+    if task.get("fault"):
+        result = {name: value for name, value in result.items() if name != "rollback_failure"}
+    return merge(result, updates)
+
+
+def is_failed_rollback(task: Mapping[str, Any], recorded_fault: Optional[Mapping[str, Any]]) -> bool:
+    """Return whether a result of the drill_fault module leaves a fault that is not known to be rolled back."""
+    if "fault" in task:
+        return False
+    is_injected = bool(recorded_fault and not recorded_fault["rolled_back_at"])
+    return is_injected or bool(task.get("rollback_failed"))
 
 
 def result_from_failure(task: Mapping[str, Any]) -> Result:
@@ -132,6 +152,8 @@ def outcome(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> d
         abort_reason = f"the part {part['name']} failed: {reason or 'it missed its objective'}"
     if result.get("stop_reason"):
         abort_reason = f"the part {part['name']} was stopped: {result['stop_reason']}"
+    if result.get("rollback_failure"):
+        abort_reason = f"{NOT_ROLLED_BACK}{part['name']}: {result['rollback_failure']}"
     details = reason or " ".join(f"Finding: {text}" for text in result.get("findings") or [])
     headline = f"{part['name']}: {part['verdict']}{measured}"
     summary = escape_line(f"{headline}. {details.strip()}" if details else headline)

@@ -76,7 +76,8 @@ def _record_fault(part: RunningPart, step: Step, outcome: Json) -> None:
         raise DrillError(outcome.get("msg") or "Cannot inject the fault: its host is unreachable.")
     _note_abort(part, outcome.get("would_stop", ""))
     part.result = merge_fault(part.result, {**outcome, "host": step.host, "state": step.state})
-    if "stop_reason" in part.result and step.code is not Code.ENSURE_ROLLED_BACK:
+    must_end = "stop_reason" in part.result or "rollback_failure" in part.result
+    if must_end and step.code is not Code.ENSURE_ROLLED_BACK:
         raise DrillError(part.result["failure_reason"])
 
 

@@ -62,7 +62,8 @@ def host() -> Host:
 
 def test_timer_starts_before_the_fault_is_injected_and_confirmed(host: Host, tmp_path: Path) -> None:
     result = host.injector(tmp_path).inject(LOKI, 600, 5)
-    assert host.commands_run == ["systemctl is-active", "systemd-run --quiet", "systemctl stop", "systemctl is-active"]
+    checks = ["systemctl is-active", "systemctl show"]
+    assert host.commands_run == [*checks, "systemd-run --quiet", "systemctl stop", "systemctl is-active"]
     assert result["changed"] is True
     assert result["fault"]["description"] == "systemctl stop loki.service"
     assert result["fault"]["confirmed_at"] == "2026-11-27T09:00:00.000Z"
@@ -208,6 +209,13 @@ def test_no_fault_is_injected_into_an_unhealthy_service(host: Host, tmp_path: Pa
     assert list(tmp_path.iterdir()) == []
 
 
+def test_no_fault_is_injected_if_its_units_cannot_be_read(host: Host, tmp_path: Path) -> None:
+    host.failing_commands.add("systemctl show")
+    with pytest.raises(DrillError, match=r"Nothing was injected: .*access denied"):
+        host.injector(tmp_path).inject(LOKI, 600, 5)
+    assert host.active
+
+
 def test_no_fault_is_injected_without_a_rollback_timer(host: Host, tmp_path: Path) -> None:
     host.failing_commands.add("systemd-run --quiet")
     with pytest.raises(
@@ -246,8 +254,11 @@ def test_failed_rollback_keeps_the_timer(host: Host, tmp_path: Path) -> None:
 def test_service_that_stays_unhealthy_after_the_rollback(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     host.ignored_commands.add("systemctl start")
-    with pytest.raises(DrillError, match=r"not healthy after the rollback: .* After 5 s, .* failed with status 3"):
+    with pytest.raises(
+        DrillError, match=r"not healthy after the rollback: .* After 5 s, .* failed with status 3"
+    ) as error:
         host.injector(tmp_path).roll_back(LOKI, 5)
+    assert error.value.fields == {"rollback_failed": True}
     host.active = True
     assert host.injector(tmp_path).roll_back(LOKI, 5)["fault"]["rolled_back_by"] == "drill"
 

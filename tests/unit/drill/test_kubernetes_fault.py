@@ -91,3 +91,40 @@ def test_the_content_of_a_kubeconfig_does_not_reach_a_command_line() -> None:
     )
     with pytest.raises(CustodesError, match="not the path of a file"):
         fault._choose_options(lambda argv: pytest.fail(str(argv)))
+
+
+CHART = {"image": "mirror/a", "command": ["/bin/sh", "-ec"], "args": ["docker-entrypoint.sh bao server -config=/a.hcl"]}
+SHAMIR = (0, '{"sealed": false, "recovery_seal": false}')
+AUTO_UNSEAL = (0, '{"sealed": false, "recovery_seal": true, "type": "shamir"}')
+
+
+def simulate_server(container, seal_status):
+    pod = {**READY, "spec": {"containers": [{"name": "main", **container}]}}
+    return lambda argv: seal_status if "exec" in argv else Kubectl(2, pod, pod)(argv)
+
+
+@pytest.mark.parametrize("container", [CHART, {"image": "hashicorp/vault:1.21"}, {"args": ["server", "-dev"]}])
+@pytest.mark.parametrize(
+    ("status", "reason"), [(SHAMIR, "Shamir"), ((1, "Forbidden"), "Forbidden"), ((0, "?"), "read")]
+)
+def test_a_server_that_could_stay_sealed_is_refused(container, status, reason, tmp_path):
+    with pytest.raises(DrillError, match=f"Nothing was injected: .*{reason}.*NetworkPolicy"):
+        FaultInjector(tmp_path, simulate_server(container, status), systemd=False).would_inject(FAULT)
+
+
+@pytest.mark.parametrize(
+    ("container", "status"),
+    [
+        (CHART, AUTO_UNSEAL),
+        ({"image": "hashicorp/vault:1.21", "args": ["agent", "-config=/a.hcl"]}, SHAMIR),
+        ({"image": "hashicorp/vault-k8s:1.7", "args": ["agent-inject"]}, SHAMIR),
+        ({"image": "minio/minio", "args": ["server", "/data"]}, SHAMIR),
+    ],
+)
+def test_auto_unseal_and_other_programs_are_accepted(container, status, tmp_path):
+    assert FaultInjector(tmp_path, simulate_server(container, status), systemd=False).would_inject(FAULT)
+
+
+def test_a_ready_pod_with_a_sealed_server_is_not_healthy():
+    assert "is sealed" in FAULT.why_unhealthy(simulate_server(CHART, (2, '{"sealed": true}')))
+    assert FAULT.why_unhealthy(simulate_server(CHART, AUTO_UNSEAL)) == ""

@@ -9,6 +9,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import outcome as judge_part
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Progress, Step, decide
 from unit.drill.samples import NOW, ROLE, running, settings
 
@@ -136,6 +137,48 @@ def test_cleanup_records_a_stop_and_continues():
     part = running("logs")
     steps.run(part, Step(Code.ENSURE_ROLLED_BACK), {"fault": None, "stop_reason": "X fires"})
     assert part.result["stop_reason"] == "X fires"
+
+
+INJECTED = {"description": "stop ca", "rolled_back_at": None, "rolled_back_by": None}
+FAILED_PART = {"name": "certificates", "title": "", "verdict": "failed", "measured": None}
+
+
+def inject_certificates_fault():
+    part = running("certificates")
+    steps.run(part, Step(Code.INJECT, state="injected"), {"fault": INJECTED})
+    return part
+
+
+@pytest.mark.parametrize(
+    "task", [{"msg": "Sealed.", "rollback_failed": True}, {"msg": "No route", "unreachable": True}]
+)
+def test_no_renewal_follows_a_failed_rollback(task):
+    with pytest.raises(DrillError, match=task["msg"]):
+        steps.run(inject_certificates_fault(), Step(Code.ROLL_BACK, state="rolled_back"), task)
+
+
+@pytest.mark.parametrize("report", [{}, {"msg": "Disk full."}])
+def test_a_failed_rollback_aborts_the_drill_and_is_reported_first(report):
+    part = inject_certificates_fault()
+    part.record({"failure_reason": "No renewal."})
+    steps.run(part, Step(Code.ENSURE_ROLLED_BACK, state="rolled_back"), {"msg": "Sealed.", "rollback_failed": True})
+    assert part.result["failure_reason"] == "Sealed. No renewal."
+    judged = judge_part(FAILED_PART, part.result, stop_on_failure=False)
+    record = {"mode": "drill", "verdict": "failed", "sha256": "", "abort_reason": judged["abort_reason"]}
+    record["parts"] = [{**FAILED_PART, "name": "logs"}, FAILED_PART]
+    outcome = {"record": {"record": record, "record_file": ""}, "signatures": {}, "report": report}
+    outcome["summaries"] = {"logs": "Too slow.", "certificates": judged["summary"]}
+    assert conclude(part.settings, outcome, False)["failure"].split(".")[0].endswith("Sealed")
+
+
+def test_the_drill_continues_if_the_cleanup_completes_the_rollback():
+    part = inject_certificates_fault()
+    with pytest.raises(DrillError):
+        steps.run(part, Step(Code.ROLL_BACK, state="rolled_back"), {"msg": "Slow.", "rollback_failed": True})
+    done = {"fault": {**INJECTED, "rolled_back_at": "now", "rolled_back_by": "drill"}}
+    steps.run(part, Step(Code.ENSURE_ROLLED_BACK, state="rolled_back"), done)
+    assert part.result["failure_reason"] == "Slow."
+    assert judge_part(FAILED_PART, part.result, stop_on_failure=False)["abort_reason"] == ""
 
 
 def test_each_host_has_its_own_start_and_the_slowest_counts():
