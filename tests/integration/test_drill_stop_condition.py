@@ -134,7 +134,9 @@ def test_failed_rollback_is_reported_and_retried(fault: Runner, alertmanager: Al
     wait_for("the condition is met", (healthy.parent / "state/logs.stopped").exists)
     result = fault.fails(state="rolled_back", wait=0)
     assert result["stopped"]
-    assert "VaultDown. Cannot roll back" in result["msg"]
+    assert result["msg"].startswith("Cannot roll back")
+    assert "VaultDown" in result["msg"]
+    assert result["rollback_failed"] is True
     source.touch()
     wait_for("the fault is rolled back", healthy.exists)
 
