@@ -97,7 +97,10 @@ class Ansible:
                 stdout = io.StringIO()
                 with patch_module_args({**module_args, **keywords}), redirect_stdout(stdout), suppress(SystemExit):
                     importlib.import_module(f"{collection.__name__}.plugins.modules.{name}").main()
-                results.append({"changed": False, **json.loads(stdout.getvalue())})
+                result = {"changed": False, **json.loads(stdout.getvalue())}
+                # ansible-core 2.22 sends the no_log values to the controller, which masks them and removes this key.
+                result.pop("_ansible_new_secrets", None)
+                results.append(result)
         visible_results = [
             json.dumps(result)
             for task_spec, result in zip(tasks, results, strict=True)
