@@ -59,6 +59,25 @@ plugin_routing:
       action_plugin: ansible.builtin.normal
     _vault_stored_votes_info:
       action_plugin: ansible.builtin.normal
+    # These take key shares, which must stay out of the module's file.
+    vault_escrow_snapshot:
+      action_plugin: custodes.security_dr._piped_options
+    vault_generate_root:
+      action_plugin: custodes.security_dr._piped_options
+    vault_pods_restart:
+      action_plugin: custodes.security_dr._piped_options
+    vault_recovery_login:
+      action_plugin: custodes.security_dr._piped_options
+    vault_recovery_risk_info:
+      action_plugin: custodes.security_dr._piped_options
+    vault_secrets_compare:
+      action_plugin: custodes.security_dr._piped_options
+    vault_secrets_restore:
+      action_plugin: custodes.security_dr._piped_options
+    vault_snapshot_diff_info:
+      action_plugin: custodes.security_dr._piped_options
+    vault_unseal:
+      action_plugin: custodes.security_dr._piped_options
     disk_space_info:
       deprecation:
         removal_date: "9999-12-31"

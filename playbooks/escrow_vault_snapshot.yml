@@ -120,9 +120,6 @@
           custodes.security_dr.vault_escrow_snapshot: &escrow_options
             snapshot: "{{ __vault_escrow_source }}"
             sha256: "{{ __vault_escrow_snapshot.sha256 }}"
-            key_shares: >-
-              {{ vault_escrow_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares')
-              | default(__vault_escrow_entered_shares, true) }}
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"
             seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
@@ -132,6 +129,8 @@
             vault_binary: "{{ __vault_escrow_node.vault_binary }}"
             extra_config: "{{ vault_escrow_extra_config | default('') }}"
             work_directory: "{{ __vault_escrow_node.work_directory | default(omit, true) }}"
+          args:
+            key_shares: []
           check_mode: true
           changed_when: false
           # The next run of the module reports an error, and still uses the stores that work.
@@ -148,6 +147,10 @@
           custodes.security_dr._vault_sandboxed:
             module: vault_escrow_snapshot
             options: *escrow_options
+            defaults:
+              key_shares: >-
+                {{ vault_escrow_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_escrow_key_shares')
+                | default(__vault_escrow_entered_shares, true) }}
           delegate_to: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
           become: "{{ true if __vault_sandbox.host is defined else omit }}"
           register: __vault_escrow_result

@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run a module that needs a sandbox, or its core on the host that _vault_sandbox has chosen.
 
-With the seal of a pod, the core runs in this process, because Ansible may write a module's options to disk.
+Ansible may write a module's options to disk. Key shares therefore take a pipe, and with the seal of a pod, the core
+runs in this process.
 """
 
 from __future__ import annotations
@@ -43,8 +44,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_sha
     drop_repeated,
     find_key_shares,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import is_controller
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.piped_options import PipingAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender, explain_obstacle
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Channel
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -71,7 +73,7 @@ SPEC: dict[str, dict[str, Any]] = {
 }
 
 
-class ActionModule(Action):
+class ActionModule(PipingAction):
     """See the module of the same name for documentation."""
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Options:
@@ -101,7 +103,8 @@ class ActionModule(Action):
         if module == "vault_snapshot_diff_info" and not host:
             given = settle_diff(given)
         if not host and not lender:
-            return dict(self._execute_module(f"custodes.security_dr.{module}", given, task_vars=variables))
+            piped = self.pipe_options(given)
+            return dict(self._execute_module(f"custodes.security_dr.{module}", piped, task_vars=variables))
         allow_ssh(variables)
         secrets = [given.get(name) for name, rules in _MODULES[module].items() if rules.get("no_log")]
         secrets += list_login_secrets(given)

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
+from .base import options_pipe
 from .base.durations import SECONDS
 from .base.errors import CustodesError
 from .base.module_options import empty_items, empty_options, find_yaml_mistakes
@@ -124,11 +125,15 @@ _VAULT_ADDRESSES = ("url", "urls", "nodes", "origin_urls", "leader_url")
 
 
 def _unwrap(options: dict[str, Any]) -> dict[str, Any]:
-    """Return the options of this module and those of Ansible, even if the module _bundled runs this module."""
-    if not options or not options.keys() >= {"module_options", "bundle"}:
+    """Return the options of this module and those of Ansible, even if they come from _bundled or from a pipe."""
+    if options and options_pipe.OPTION in options:
+        own = options_pipe.read_options(options[options_pipe.OPTION])
+    elif options and options.keys() >= {"module_options", "bundle"}:
+        own = options["module_options"]
+    else:
         return options
     of_ansible = {name: value for name, value in options.items() if name.startswith("_")}
-    return {**options["module_options"], **of_ansible}
+    return {**own, **of_ansible}
 
 
 class _TaskOptions(AnsibleModule):  # type: ignore[misc]

@@ -198,7 +198,9 @@ def test_examples_are_valid_tasks(module: Path) -> None:
                 task_options
             )
             assert not missing_options, f"{name} needs {missing_options}"
-    assert f"{COLLECTION}.{module.stem}" in used_modules
+    # No task names this action. meta/runtime.yml selects it.
+    if module.stem != "_piped_options":
+        assert f"{COLLECTION}.{module.stem}" in used_modules
 
 
 @pytest.mark.slow

@@ -1,0 +1,27 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Each module that takes key shares gets them through the pipe, and a pipe without options is an error."""
+
+import os
+
+import pytest
+import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.options_pipe import read_options
+from unit.modules.test_empty_options import MODULES, ROOT, get_argument_spec
+
+
+def test_each_module_with_key_shares_has_the_action():
+    routes = yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["plugin_routing"]["modules"]
+    piped = {name for name, route in routes.items() if route.get("action_plugin", "").endswith("._piped_options")}
+    # The option of vault_operator_init is a number.
+    assert piped == {name for name in MODULES if get_argument_spec(name).get("key_shares", {}).get("type") == "list"}
+
+
+@pytest.mark.parametrize("state", ["removed", "without a writer"])
+def test_a_module_does_not_wait_for_a_dead_pipe(tmp_path, state):
+    if state == "without a writer":
+        os.mkfifo(tmp_path / "pipe")
+    with pytest.raises(ConfigError):
+        read_options(str(tmp_path / "pipe"))
