@@ -39,4 +39,5 @@ changed:
   description: The result of the module that the task names, like all other return values.
   returned: always
   type: bool
+  sample: true
 """

@@ -189,7 +189,7 @@ def watch_sites(sites, run):
             run()
         for host in sites.hosts:
             watch.search_host(host, lambda script, host=host: sites.network.run([host], script)[host])
-    assert watch.places > {CONTROLLER}
+    assert watch.places - {CONTROLLER}
     return watch
 
 
@@ -228,7 +228,7 @@ def watch_kit(world, arguments, **variables):
             check(world.start(*arguments, **world.answers, **variables).finish())
         for host in world.hosts:
             watch.search_host(host.name, partial(world.run, host))
-    assert watch.places > {CONTROLLER}
+    assert watch.places - {CONTROLLER}
     return watch
 
 

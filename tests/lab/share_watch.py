@@ -90,7 +90,7 @@ class Watch:
             self._search(CONTROLLER, str(file), file.read_bytes())
 
     def _search(self, place, path, content):
-        if "AnsiballZ_" in path:
+        if b"_ansiballz_main" in content:
             self.places.add(place)
         if any(form in part for part in unpack(content) for form in self._forms):
             self.leaks.add(f"{place}:{path}")
