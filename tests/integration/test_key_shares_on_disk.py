@@ -38,9 +38,7 @@ def list_playbooks():
 
 @pytest.mark.parametrize("playbook", list(list_playbooks()))
 def test_no_key_share_reaches_a_temporary_file(playbook, request):
-    watch = request.getfixturevalue(playbook)
-    assert watch.leaks == set()
-    assert watch.places
+    assert request.getfixturevalue(playbook).leaks == set()
 
 
 # These playbooks run against servers on loopback.
@@ -65,10 +63,11 @@ def play(world, name, **variables):
     return Playbook(variables, world.directory / name, world.origin.inventory, f"playbooks/{name}.yml", {"PATH": path})
 
 
-def watch_runs(world, *playbooks):
+def watch_run(world, playbook):
     with watching(world.shares) as watch:
-        for playbook in playbooks:
-            check(replace(playbook, env={**playbook.env, **watch.environment}).run())
+        finished = check(replace(playbook, env={**playbook.env, **watch.environment}).run())
+    # With the sandbox on a node, a playbook may run no module.
+    assert watch.places or "The key shares go to node" in finished.output
     return watch
 
 
@@ -90,7 +89,7 @@ def recover_vault_secrets(world):
         vault_secrets_paths="secret/dr/canary",
         vault_secrets_confirm=f"1 {client.sys.read_seal_status()['cluster_name']}",
     )
-    watch = watch_runs(world, playbook)
+    watch = watch_run(world, playbook)
     assert world.is_readable()
     return watch
 
@@ -100,7 +99,7 @@ def diff_vault_snapshots(world):
     world.cluster.client().write_data("secret/data/added", data={"data": {"a": "b"}})
     world.backed_up()
     variables = {"vault_store": world.store, "vault_diff_depth": "objects"}
-    return watch_runs(world, play(world, "diff_vault_snapshots", vault_secrets_node=describe_node(world), **variables))
+    return watch_run(world, play(world, "diff_vault_snapshots", vault_secrets_node=describe_node(world), **variables))
 
 
 @pytest.fixture
@@ -116,13 +115,13 @@ def escrow_vault_snapshot(world):
         vault_escrow_seal_credentials=node["seal_credentials"],
         vault_escrow_binary=node["vault_binary"],
     )
-    return watch_runs(world, playbook)
+    return watch_run(world, playbook)
 
 
 @pytest.fixture
 def recover_vault_login(world):
     world.generate_root_allowed(is_allowed=True)
-    return watch_runs(
+    return watch_run(
         world, play(world, "recover_vault_login", vault_login_url=world.connection.url, vault_login_role=ROLE)
     )
 
@@ -132,7 +131,7 @@ def prove_vault(world):
     """The sandbox is on a simulated node."""
     variables = {"vault_recovery_auth": world.login, "vault_proof_directory": str(world.directory)}
     world.escrowed()
-    return watch_runs(world, play_without_sandbox(world, "prove_vault", vault_store=world.store, **variables))
+    return watch_run(world, play_without_sandbox(world, "prove_vault", vault_store=world.store, **variables))
 
 
 @pytest.fixture
@@ -140,7 +139,7 @@ def dr_drill(world):
     """The sandbox is on a simulated node."""
     variables = {"vault_store": world.store, "vault_recovery_auth": world.login}
     drill = {"dr_drill_mode": "drill", "dr_drill_records": str(world.directory / "records")}
-    return watch_runs(world, play_without_sandbox(world, "dr_drill", **variables, **drill))
+    return watch_run(world, play_without_sandbox(world, "dr_drill", **variables, **drill))
 
 
 @pytest.fixture
@@ -148,7 +147,7 @@ def recover_vault(worlds, tmp_path):
     world = worlds("shamir").reset(tmp_path)
     world.protected()
     world.cluster.wipe_and_start()
-    return watch_runs(world, play(world, "recover_vault", vault_store=world.store, vault_recovery_auth=world.login))
+    return watch_run(world, play(world, "recover_vault", vault_store=world.store, vault_recovery_auth=world.login))
 
 
 @pytest.fixture
@@ -162,7 +161,7 @@ def recover_vault_quorum(worlds, tmp_path):
         node.data.mkdir(mode=0o700)
     wait_for("the quorum is lost", lambda: survivor.health() != 200)
     variables = {"vault_quorum_lost": ["vault-2", "vault-3"], "vault_recovery_auth": world.login}
-    return watch_runs(world, play(world, "recover_vault_quorum", **variables))
+    return watch_run(world, play(world, "recover_vault_quorum", **variables))
 
 
 # These playbooks need hosts with systemd. The clusters have a Shamir seal.
