@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
 
 _WAIT_SECONDS = 300
 # The loop holds the pipe open until the module removes it, or until the time is up. Its end also ends a blocked writer.
+# Without exec, dash keeps a copy of each redirected descriptor, and Ansible would wait for the background processes.
 _OFFER = f"""
 if [ -t 0 ]; then echo 'the standard input is a terminal' >&2; exit 1; fi
 options=$(cat)
@@ -34,13 +35,17 @@ pipe=$directory/pipe
 mkfifo -m 600 "$pipe"
 exec 3<>"$pipe" 4>"$pipe"
 trap '' HUP
-printf '%s\\n' "$options" >&4 2>/dev/null 3<&- &
+(
+    exec >&4 2>/dev/null 3<&-
+    printf '%s\\n' "$options"
+) &
 unset options
 (
+    exec >/dev/null 2>&1
     seconds=0
     while [ -p "$pipe" ] && [ "$seconds" -lt {_WAIT_SECONDS} ]; do sleep 1; seconds=$((seconds + 1)); done
     rm -rf "$directory"
-) >/dev/null 2>&1 &
+) &
 echo "{OPTION}=$pipe"
 """
 

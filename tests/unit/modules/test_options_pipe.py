@@ -3,12 +3,17 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Each module that takes key shares gets them through the pipe, and a pipe without options is an error."""
 
+import json
 import os
+import subprocess
+import time
+from pathlib import Path
 
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.options_pipe import read_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import piped_options
 from unit.modules.test_empty_options import MODULES, ROOT, get_argument_spec
 
 
@@ -25,3 +30,27 @@ def test_a_module_does_not_wait_for_a_dead_pipe(tmp_path, state):
         os.mkfifo(tmp_path / "pipe")
     with pytest.raises(ConfigError):
         read_options(str(tmp_path / "pipe"))
+
+
+LARGE = {"text": "\\%s\n" * 100_000}
+"""More than a pipe holds, so that its writer has to wait."""
+
+
+def offer(directory, seconds):
+    command = ["sh", "-ec", piped_options._OFFER.replace(str(piped_options._WAIT_SECONDS), str(seconds))]
+    environment = {**os.environ, "TMPDIR": str(directory)}
+    output = subprocess.check_output(command, input=json.dumps(LARGE), text=True, env=environment, timeout=20)
+    return Path(output.strip().partition("=")[2])
+
+
+@pytest.mark.slow
+def test_large_options_arrive(tmp_path):
+    assert read_options(str(offer(tmp_path, 60))) == LARGE
+
+
+@pytest.mark.slow
+def test_the_pipe_ends_if_no_module_comes(tmp_path):
+    pipe, deadline = offer(tmp_path, 1), time.monotonic() + 20
+    while pipe.parent.exists() and time.monotonic() < deadline:
+        time.sleep(0.05)
+    assert not list(tmp_path.iterdir())
