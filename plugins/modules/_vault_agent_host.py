@@ -53,7 +53,7 @@ changes:
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import first_runs
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import first_runs, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deployment import Deployment
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
@@ -115,7 +115,7 @@ def main() -> None:
         return result
 
     def deploy() -> dict[str, object]:
-        deployment = Deployment(run, module.check_mode)
+        deployment = Deployment(run, zipapp.build, module.check_mode)
         try:
             getattr(deployment, step)(job)
         except CustodesError as error:

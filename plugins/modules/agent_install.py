@@ -77,7 +77,7 @@ sha256:
 import hashlib
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
@@ -95,15 +95,15 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         path = Path(module.params["path"])
-        content, mode = zipapp.read_installed(path)
-        interpreter = module.params["interpreter"] or zipapp.parse_interpreter(content) or "/usr/bin/python3"
+        content, mode = program.read_installed(path)
+        interpreter = module.params["interpreter"] or program.parse_interpreter(content) or "/usr/bin/python3"
         if module.params["snapshot_only"]:
             new_content = zipapp.build_for_pod(interpreter)
         else:
             new_content = zipapp.build(interpreter, compiled=module.params["compiled"])
-        changed = content != new_content or mode != zipapp.MODE
+        changed = content != new_content or mode != program.MODE
         if changed and not module.check_mode:
-            zipapp.write(path, new_content)
+            program.write(path, new_content)
         return {
             "changed": changed,
             "path": str(path),
@@ -111,8 +111,8 @@ def main() -> None:
             "diff": {
                 "before_header": str(path),
                 "after_header": str(path),
-                "before": zipapp.describe(content),
-                "after": zipapp.describe(new_content),
+                "before": program.describe(content),
+                "after": program.describe(new_content),
             },
         }
 

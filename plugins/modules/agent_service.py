@@ -173,13 +173,14 @@ log_store:
 
 from collections.abc import Mapping, Sequence
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import service
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import service, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import (
     DesiredState,
     inline_secrets,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import records
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
@@ -221,7 +222,10 @@ def main() -> None:
         desired = DesiredState(*(options[name] for name in names))
         installer = service.Service(desired, run, ROOT, check_mode=module.check_mode)
         absent = options["state"] == "absent"
-        result = installer.uninstall(purge=options["purge"]) if absent else installer.install(verify=options["verify"])
+        if absent:
+            result = installer.uninstall(purge=options["purge"], job_files=records.BY_DIRECTORY)
+        else:
+            result = installer.install(zipapp.build, verify=options["verify"])
         for warning in (*result.warnings, *(() if absent else list_warnings(options["config"]))):
             module.warn(warning)
         changed = {"changed": bool(result.changes), "changes": result.changes, "diff": result.diff, "ran": result.ran}

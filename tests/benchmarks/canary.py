@@ -21,7 +21,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program, zipapp
 from benchmarks._measure import BenchmarkError, Row, Run, cpu_ratio, main, note, ratio, run, vault_version
 from lab import Lab
 from lab.alertmanager import Alertmanager
@@ -129,7 +129,7 @@ def measure(parts: list[str]) -> Iterator[Row]:
         cluster = lab.cluster(nodes=1, awskms=False)
         cluster.initialize()
         audit_log, config = enable_audit(cluster, lab.directory), follow_guide(cluster)
-        zipapp.write(lab.directory / "custodes", zipapp.build(sys.executable))
+        program.write(lab.directory / "custodes", zipapp.build(sys.executable))
         canary = [str(lab.directory / "custodes"), *write_config(config, lab.directory)]
         run(canary)
         if "cost" in parts:

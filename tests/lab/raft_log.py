@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program as agent_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle import snapshot_policy
@@ -121,7 +122,7 @@ class Agents:
         self._cluster = cluster
         directory = cluster.directory / f"agents-{secrets.token_hex(4)}"
         directory.mkdir(mode=0o700)
-        zipapp.write(directory / "custodes", program or zipapp.build(sys.executable, compiled=False))
+        agent_program.write(directory / "custodes", program or zipapp.build(sys.executable, compiled=False))
         self.by_node = {}
         for node in cluster.nodes:
             own = {

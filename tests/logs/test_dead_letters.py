@@ -17,7 +17,7 @@ from typing import Any
 
 import msgpack
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import chunks
 from lab.local_pipeline import LocalPipeline
 from lab.log_backends import Backend, HttpBackend, SearchBackend, count_numbers, create_backend
@@ -36,7 +36,7 @@ class Host:
         self.pipeline = LocalPipeline(directory, **settings)
         self.queue, self.metrics = directory / "storage/.rejected", directory / "dead_letters.prom"
         self._agent, self._config = directory / "custodes", directory / "dead-letters.json"
-        zipapp.write(self._agent, zipapp.build(sys.executable))
+        program.write(self._agent, zipapp.build(sys.executable))
         config = {
             "storage_path": str(directory / "storage"), "max_bytes": settings["dead_letter_max_bytes"],
             "binary": self.pipeline.params["binary"], "fluent_bit_config": str(self.pipeline.config),

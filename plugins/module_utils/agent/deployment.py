@@ -6,26 +6,24 @@
 from __future__ import annotations
 
 import os
-import shutil
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 
 from ..backup.restore_note import RestoreNote, write_note
-from ..base.errors import ServiceError
 from ..base.install import build_diff
 from ..base.paths import set_up_directory
 from ..node import agent_environment as environment
 from ..node.agent_files import SavedFile, restore_files
 from ..node.agent_jobs import SECRET_ID, Job, RestoreTestJob
-from ..node.agent_units import AGENT, name_raft_log_service
-from ..node.packages import install_package
+from ..node.agent_units import name_raft_log_service
+from ..node.packages import install_bubblewrap
 from ..offline.sandbox import find_obstacle
 from ..vault.sites import write_site
-from . import zipapp
 from .desired_state import CONFIG_DIRECTORY, UNITS_DIRECTORY, DesiredState, File, Host
 from .log_service import remove_log_service
+from .program import AGENT, Builder
 from .removal import remove_agent
 from .service import CommandRunner, Outcome, Service
 from .snapshot_service import SnapshotService
@@ -33,7 +31,7 @@ from .snapshot_service import SnapshotService
 
 @dataclass
 class Deployment:
-    """One call. The attributes after the first three collect its result.
+    """One call. The attributes after the first four collect its result.
 
     Attributes:
         has_changed_test: whether the restore test is new or different.
@@ -42,6 +40,7 @@ class Deployment:
     """
 
     run: CommandRunner
+    build_agent: Builder
     check_mode: bool = False
     root: str = "/"
     changes: list[str] = field(default_factory=list)
@@ -60,7 +59,7 @@ class Deployment:
         """Install only the packages, and compile the agent. No backup can start yet. Raises ServiceError."""
         os.nice(19)
         environment.install_wheels(job["wheels"], environment.SYSTEM_PYTHON, self._run_program)
-        zipapp.build(environment.INTERPRETER)
+        self.build_agent(environment.INTERPRETER)
 
     def install(self, job: Job) -> None:
         """Do the job. Raises ServiceError and FileError."""
@@ -73,18 +72,17 @@ class Deployment:
         self._write_public_files(job.get("files", {}))
         if "site_record" in job and write_site(job["site_record"], writes=not self.check_mode):
             self.changes.append("site record")
-        build_agent = cache(zipapp.build)
+        # A build takes seconds.
+        build_agent = cache(self.build_agent)
         if "snapshot" in job:
             snapshot = SnapshotService(job["snapshot"], self.run, self.root, check_mode=self.check_mode)
-            snapshot.build_agent = build_agent
-            self._add(snapshot.deploy(has_changed=bool(self.changes)))
+            self._add(snapshot.deploy(build_agent, has_changed=bool(self.changes)))
             self.snapshot = snapshot.stored
         if test := job.get("restore_test"):
             files = (test["config"], test["credentials"], test["units"])
             desired = DesiredState("restore-test", AGENT, environment.INTERPRETER, *files)
             service = Service(desired, self.run, self.root, check_mode=self.check_mode)
-            service.build_agent = build_agent
-            self._install_restore_test(service, test, verify=job.get("runs_test", False))
+            self._install_restore_test(service, test, build_agent, verify=job.get("runs_test", False))
 
     def has_secret_id(self, job: Job) -> bool:
         """Return whether the host holds the secret ID of the job, even if a later step has failed."""
@@ -144,30 +142,24 @@ class Deployment:
             self.changes.append(path)
             self.diff.append(build_diff(path, file.before, file.after))
 
-    def _install_restore_test(self, service: Service, test: RestoreTestJob, *, verify: bool) -> None:
+    def _install_restore_test(
+        self, service: Service, test: RestoreTestJob, build_agent: Builder, *, verify: bool
+    ) -> None:
         if not test["is_wanted"]:
             self._add(service.uninstall(purge=True))
             return
         if not test["config"]["node"].get("isolation_ensured_by"):
-            self.install_bubblewrap()
+            if not self.check_mode:
+                changes, warnings = install_bubblewrap(self.run)
+                self.changes += changes
+                self.warnings += warnings
             self.sandbox_obstacle = find_obstacle()
         is_prepared = not self.check_mode or Host(self.root).path(service.desired.config_file).exists()
         if self.sandbox_obstacle:
             return
         if is_prepared:
-            outcome = service.install(verify=verify)
+            outcome = service.install(build_agent, verify=verify)
             self._add(outcome)
             self.has_changed_test = bool(outcome.changes)
         else:
             self.changes.append("restore test")
-
-    def install_bubblewrap(self) -> None:
-        """A host may reach no mirror. The caller then reports that the package is missing."""
-        if shutil.which("bwrap") or self.check_mode:
-            return
-        try:
-            install_package("bubblewrap", self.run)
-        except ServiceError as error:
-            self.warnings.append(str(error))
-        else:
-            self.changes.append("package bubblewrap")

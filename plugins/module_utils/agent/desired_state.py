@@ -19,7 +19,7 @@ from ..base.files import read_own_json
 from ..base.install import is_pending, read_masked_as_empty
 from ..base.owned_files import Change, Content, put
 from ..base.redaction import find_inline_secrets
-from . import zipapp
+from . import program
 from .config import CREDENTIAL_SUFFIX, SECRET_OPTIONS
 
 CONFIG_DIRECTORY, UNITS_DIRECTORY = "/etc/custodes", "/etc/systemd/system"
@@ -158,7 +158,7 @@ def build_desired_files(host: Host, desired: DesiredState, agent: bytes, new_age
     Unchanged credentials are included. The diffs do not contain the credentials.
     """
     expected_files = [
-        File(desired.path, new_agent, zipapp.MODE, "agent", zipapp.describe(agent), zipapp.describe(new_agent))
+        File(desired.path, new_agent, program.MODE, "agent", program.describe(agent), program.describe(new_agent))
     ]
     for name, value in sorted(desired.credentials.items()):
         path = desired.credential_path(name)

@@ -13,11 +13,11 @@ from ..backup.restore_note import NOTE_FILE
 from ..base.errors import ServiceError
 from ..base.files import explain
 from ..base.paths import remove_empty_directory, remove_tree
-from ..node.agent_environment import HOME
 from ..node.agent_jobs import ADDED_STORES, SECRET_ID
-from ..node.agent_units import AGENT, RESTORE_TEST
+from ..node.agent_units import RESTORE_TEST
 from .desired_state import CONFIG_DIRECTORY, DesiredState, Host
 from .log_service import remove_log_service
+from .program import AGENT, HOME
 from .service import CommandRunner, Service
 
 

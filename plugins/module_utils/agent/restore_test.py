@@ -23,7 +23,6 @@ if TYPE_CHECKING:
 CONFIG = "/etc/custodes/restore-test.json"
 
 OK, FAILED = 0, 1
-SKIPPED = "Restore test skipped"
 
 
 class RestoreTest:
@@ -51,6 +50,7 @@ class RestoreTest:
     def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
+        from ..node.agent_messages import SKIPPED  # noqa: PLC0415
         from ..offline import restore_test  # noqa: PLC0415
         from ..stores.options import parse_stores  # noqa: PLC0415
 

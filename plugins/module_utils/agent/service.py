@@ -38,9 +38,8 @@ from ..base.renamed import AGENT_UNITS
 from ..base.run_lock import LOCK
 from ..base.times import to_unix_time
 from ..base.untrusted import load_json
-from ..detection import records
 from ..node import agent_needs
-from . import zipapp
+from . import program
 from .desired_state import (
     CONFIG_DIRECTORY,
     PYTHON,
@@ -61,22 +60,16 @@ CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str
 DIRECTORIES = {"state_directory": 0o700, "log_directory": 0o700}
 """Configuration options that specify a directory. Missing directories are created."""
 PURGE_PATTERNS = {
-    "state_directory": (
-        *records.STATE,
-        records.IMAGE,
-        "installed.json",
-        "pod-server",
-        "config.json",
-        LOCK,
-        ".*.partial",
-    ),
-    "log_directory": (*records.LOGS, ".*.partial"),
+    "state_directory": ("state.json*", "installed.json", "pod-server", "config.json", LOCK, ".*.partial"),
+    "log_directory": (".*.partial",),
 }
-"""Files that a purge deletes in these directories. Other files there are kept."""
+"""Files that a purge deletes in these directories. Other files there are kept, unless the caller names them."""
 
 _PROPERTIES = ("Id", "LoadState", "ActiveState", "UnitFileState", "NeedDaemonReload", "Result")
 
 Units = Mapping[str, Mapping[str, str]]
+Patterns = Mapping[str, Sequence[str]]
+"""Names of files, with wildcards, by the option that has their directory."""
 
 
 class Outcome(NamedTuple):
@@ -105,9 +98,6 @@ class Service:
         run: runs a program.
         root: directory to use as "/".
         check_mode: whether to run in check mode. The new files are still validated.
-
-    Attributes:
-        build_agent: returns the agent for an interpreter. That takes seconds, so several services can share a cache.
     """
 
     earlier_units: Mapping[str, str] = AGENT_UNITS
@@ -117,7 +107,6 @@ class Service:
         self.desired = desired
         self.host = Host(root)
         self._run, self._check_mode = run, check_mode
-        self.build_agent: Callable[[str], bytes] = zipapp.build
         self._changes: list[str] = []
         self._warnings: list[str] = []
 
@@ -131,14 +120,14 @@ class Service:
         if "\nLoadCredential=" in unit and user != "root":
             agent_needs.check_credential_support(agent_needs.read_systemd_version(self._query), "this host")
 
-    def install(self, *, verify: bool = True) -> Outcome:
+    def install(self, build_agent: program.Builder, *, verify: bool = True) -> Outcome:
         """Install, configure, start and test-run the service. Raises ServiceError and FileError."""
         self.check()
         self.desired, warnings = follow_exporter(self.desired, self.host)
         self._warnings += warnings
         desired, agent = self.desired, self.host.read(self.desired.path)
-        interpreter = desired.interpreter or zipapp.parse_interpreter(agent) or PYTHON
-        all_files = self._build_files(agent, interpreter)
+        interpreter = desired.interpreter or program.parse_interpreter(agent) or PYTHON
+        all_files = self._build_files(agent, interpreter, build_agent)
         changed_files = [file for file in all_files if not self.host.is_up_to_date(file)]
         unused_credentials = find_unused_credentials(
             self.host, desired, credential_names(desired.config) | set(desired.credentials)
@@ -159,11 +148,15 @@ class Service:
         diffs = [build_diff(file.path, file.before, file.after) for file in changed_files]
         return Outcome(list(dict.fromkeys(self._changes)), diffs, report, ran, self._warnings)
 
-    def _build_files(self, agent: bytes, interpreter: str) -> list[File]:
-        return build_desired_files(self.host, self.desired, agent, self.build_agent(interpreter))
+    def _build_files(self, agent: bytes, interpreter: str, build_agent: program.Builder) -> list[File]:
+        return build_desired_files(self.host, self.desired, agent, build_agent(interpreter))
 
-    def uninstall(self, *, purge: bool = False) -> Outcome:
-        """Stop and remove the service. Keep its data unless `purge` is set. Raises ServiceError and FileError."""
+    def uninstall(self, *, purge: bool = False, job_files: Patterns | None = None) -> Outcome:
+        """Stop and remove the service. Keep its data unless `purge` is set. Raises ServiceError and FileError.
+
+        Args:
+            job_files: what a purge deletes besides PURGE_PATTERNS.
+        """
         self._preflight()
         self._remove_earlier_units(move_overrides=False)
         desired = self.desired
@@ -187,7 +180,8 @@ class Service:
         ]
         metrics = [path for path in [config.get("metrics_file")] if isinstance(path, str)]
         stamps = [f"/var/lib/systemd/timers/stamp-{name}" for name in desired.timers]
-        removable = [*units, *stamps, *credentials, *metrics, *(self._list_purgeable_files(config) if purge else [])]
+        data = self._list_purgeable_files(config, job_files or {}) if purge else []
+        removable = [*units, *stamps, *credentials, *metrics, *data]
         if not self.host.list_other_configs(desired.command):
             removable.append(desired.path)
         if purge and desired.config_file == receipts.DETECTION_CONFIG:
@@ -265,12 +259,12 @@ class Service:
         except OSError as error:
             raise ServiceError(f"Cannot remove {path}: {explain(error)}. Fix the cause and run this again.") from error
 
-    def _list_purgeable_files(self, config: Mapping[str, Any]) -> list[str]:
+    def _list_purgeable_files(self, config: Mapping[str, Any], job_files: Patterns) -> list[str]:
         """Return the agent's own files in its directories."""
         paths = []
         for option, patterns in PURGE_PATTERNS.items():
             directory = str(config.get(option) or "")
-            for pattern in patterns if directory else ():
+            for pattern in dict.fromkeys([*job_files.get(option, ()), *patterns]) if directory else ():
                 names = sorted(path.name for path in self.host.path(directory).glob(pattern) if not path.is_dir())
                 paths += [f"{directory}/{name}" for name in names]
         return paths

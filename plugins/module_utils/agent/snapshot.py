@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 CONFIG = "/etc/custodes/snapshot.json"
 
 OK, FAILED = 0, 1
-LOGIN_FAILED = "Cannot log in to Vault from this host"
 
 
 class Snapshot:
@@ -141,6 +140,7 @@ class Snapshot:
 
 def _check_login(settings: Settings) -> None:
     """Unlike a backup, this also logs in on a standby. Raises ConfigError."""
+    from ..node.agent_messages import LOGIN_FAILED  # noqa: PLC0415
     from ..vault import auth  # noqa: PLC0415
     from ..vault.login_refusals import find_token_refusal  # noqa: PLC0415
 

@@ -11,6 +11,7 @@ import pwd
 import stat
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 from ..backup.state import STATE
@@ -20,13 +21,13 @@ from ..base.journal import read_last_run
 from ..base.service_paths import Permissions, ensure_directory
 from ..node.agent_environment import INTERPRETER
 from ..node.agent_jobs import SnapshotJob
-from ..node.agent_units import AGENT, SNAPSHOT_USER, name_raft_log_service
+from ..node.agent_messages import LOGIN_FAILED
+from ..node.agent_units import SNAPSHOT_USER, name_raft_log_service
 from ..vault.sites import STAGE_DIRECTORY
-from . import zipapp
 from .desired_state import DesiredState, File
 from .log_service import remove_log_service
+from .program import AGENT, Builder
 from .service import CommandRunner, Outcome, Service
-from .snapshot import LOGIN_FAILED
 
 _SHARED_STATE = "/var/lib/custodes"
 """Host detection and the watchdog keep their state here, so the agent's user must not own this directory."""
@@ -44,10 +45,10 @@ class SnapshotService(Service):
         self.stored = ""
         self._check_option = "--check-login" if job["checks_login"] else "--check-config"
 
-    def deploy(self, *, has_changed: bool) -> Outcome:
+    def deploy(self, build_agent: Builder, *, has_changed: bool) -> Outcome:
         """Install the agent, and verify it. `has_changed` counts as a change. Raises ServiceError and FileError."""
         self._create_user()
-        outcome = self.install(verify=False)
+        outcome = self.install(build_agent, verify=False)
         has_changed = has_changed or bool(outcome.changes)
         try:
             ran = self._take_snapshot(has_changed=has_changed)
@@ -114,14 +115,14 @@ class SnapshotService(Service):
         if status:
             raise ServiceError(f"{command[0]} has failed: {(error or out).strip()}. Fix the cause, and run this again.")
 
-    def _build_files(self, agent: bytes, interpreter: str) -> list[File]:
+    def _build_files(self, agent: bytes, interpreter: str, build_agent: Builder) -> list[File]:
         """The service reads its configuration itself. systemd reads the credentials for it."""
         if not self._exists(interpreter):
             # Only check mode gets here. It has not created the virtual environment.
-            self.build_agent = _build_without_bytecode
+            build_agent = partial(build_agent, compiled=False)
         group = _find_group(SNAPSHOT_USER)
         gid, config_file = group.gr_gid if group else -1, self.desired.config_file
-        files = super()._build_files(agent, interpreter)
+        files = super()._build_files(agent, interpreter, build_agent)
         return [file._replace(mode=0o640, gid=gid) if file.path == config_file else file for file in files]
 
     def _validate_files(self, all_files: Sequence[File], changed_files: Sequence[File], interpreter: str) -> None:
@@ -174,10 +175,6 @@ class SnapshotService(Service):
         if gid not in os.getgrouplist(SNAPSHOT_USER, max(own_gid, 0)):
             command = ["usermod", "--append", f"--groups={gid}", SNAPSHOT_USER]
             self._apply_change("user added to the group of the metrics", self._require, command)
-
-
-def _build_without_bytecode(interpreter: str) -> bytes:
-    return zipapp.build(interpreter, compiled=False)
 
 
 def _find_user() -> pwd.struct_passwd | None:

@@ -12,11 +12,9 @@ from __future__ import annotations
 
 import ast
 import base64
-import hashlib
 import io
 import json
 import os
-import re
 import subprocess
 import tokenize
 import zipfile
@@ -24,15 +22,10 @@ import zlib
 from collections.abc import Iterator, Mapping
 from functools import partial
 from importlib.util import find_spec
-from pathlib import Path
 from types import ModuleType
-from typing import Optional
 
-from ..base import receipts
 from ..base.code_bundle import remember
 from ..base.errors import FileError
-from ..base.files import explain, new_file
-from ..base.paths import open_for_reading
 from ..base.untrusted import load_json
 
 # This import makes Ansible send the CLI and all its dependencies to the host with every module that imports
@@ -41,7 +34,6 @@ from . import cli, pod
 from .sources import FileReader, collect_files
 
 PACKAGE = "custodes"
-MODE = 0o755
 EPOCH = (1980, 1, 1, 0, 0, 0)
 """Earliest time that a zip file can store. The fixed time makes the build reproducible."""
 MAIN = f"from {PACKAGE}.agent.client import delegate\n\ndelegate()\n\nfrom {PACKAGE}.agent.cli import run\n\nrun()\n"
@@ -87,7 +79,8 @@ def read_package_file(path: str) -> bytes:
 
 def collect_sources(read: FileReader = read_package_file, entry: ModuleType = cli) -> dict[str, bytes]:
     """Return the entry module and its imports from this package, by path. A package's path is its __init__.py."""
-    return collect_files(read, {tuple(entry.__name__.split(".")[-2:])})
+    root = __name__.removesuffix("agent.zipapp")
+    return collect_files(read, {tuple(entry.__name__.removeprefix(root).split("."))})
 
 
 def build(interpreter: str, read: FileReader = read_package_file, *, compiled: bool = True) -> bytes:
@@ -236,38 +229,3 @@ def _run_compiler(interpreter: str, payload: str) -> bytes:
         env={"PYTHONHASHSEED": "0", "PYTHONDONTWRITEBYTECODE": "1"},
         check=True,
     ).stdout
-
-
-def parse_interpreter(content: bytes) -> Optional[str]:
-    """Return an installed agent's interpreter, or None if the content is not an agent."""
-    match = re.match(rb"#!(/\S+) -IS?\n", content)
-    return os.fsdecode(match[1]) if match else None
-
-
-def describe(content: bytes) -> str:
-    """List the files of an agent, one per line, for a diff."""
-    try:
-        with zipfile.ZipFile(io.BytesIO(content)) as archive:
-            files = [f"{hashlib.sha256(archive.read(name)).hexdigest()[:16]}  {name}" for name in archive.namelist()]
-    except zipfile.BadZipFile:
-        return f"{len(content)} bytes, not an agent\n" if content else ""
-    return "\n".join([content.split(b"\n", 1)[0].decode(errors="replace"), *files]) + "\n"
-
-
-def read_installed(dest: Path) -> tuple[bytes, int]:
-    """Return the file's content and mode, or (b"", 0) if it does not exist. Raises FileError."""
-    try:
-        with open_for_reading(dest) as file:
-            return file.read(), os.fstat(file.fileno()).st_mode & 0o7777
-    except FileNotFoundError:
-        return b"", 0
-    except OSError as error:
-        raise FileError(f"Cannot read {dest}: {explain(error)}. Choose a file in an existing directory.") from error
-
-
-def write(dest: Path, content: bytes) -> None:
-    """Write the executable file atomically. Raises FileError."""
-    with new_file(dest) as file:
-        file.write(content)
-        os.fchmod(file.fileno(), MODE)
-    receipts.record(str(dest))

@@ -13,3 +13,4 @@ IMAGE = "image.prepared"
 
 STATE = ("baseline.json*", "state.json*", "memory.json*", "sweep.json", "accepted.json", LINES, UNFINISHED_SWEEP)
 LOGS = ("alerts.log*", "degraded-mode.log*")
+BY_DIRECTORY = {"state_directory": (*STATE, IMAGE), "log_directory": LOGS}

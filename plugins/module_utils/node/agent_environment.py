@@ -14,21 +14,20 @@ import io
 import os
 import re
 import zipfile
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TypedDict
 
+from ..agent.program import HOME
 from ..base.directories import open_directory
 from ..base.errors import ServiceError
 from ..base.files import explain
 from ..base.paths import remove_file, remove_tree, set_up_directory
 from ..base.text import shorten_output
 from ..base.untrusted import load_json
+from .agent_needs import Run
 
-Run = Callable[[Sequence[str]], tuple[int, str]]
-
-HOME = "/opt/custodes"
 INTERPRETER = f"{HOME}/venv/bin/python"
 SYSTEM_PYTHON = "/usr/bin/python3"
 _DESCRIBE = """

@@ -6,10 +6,12 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Sequence
 
+from ..agent.program import AGENT, HOME
 from ..base.errors import ServiceError
-from .agent_environment import HOME, Run
-from .agent_units import AGENT
+
+Run = Callable[[Sequence[str]], tuple[int, str]]
 
 _LOAD_CREDENTIAL_SINCE = 247
 

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import PurePath
 
+from ..agent.program import AGENT
 from ..vault.sites import STAGE_DIRECTORY
 
-AGENT = "/usr/local/bin/custodes"
 SNAPSHOT_USER = "custodes-snapshot"
 RAFT_LOG = "custodes-raft-log"
 RESTORE_TEST = "custodes-restore-test"

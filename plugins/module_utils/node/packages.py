@@ -59,3 +59,16 @@ def install_package(
     if status:
         reason = shorten_output(error or out).rstrip(".")
         raise ServiceError(f"Cannot install {name} with {manager}: {reason}. Install it, and run this again.")
+
+
+def install_bubblewrap(
+    run: Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]],
+) -> tuple[list[str], list[str]]:
+    """Return the changes and the warnings. A host may reach no mirror, and the caller then reports that."""
+    if shutil.which("bwrap"):
+        return [], []
+    try:
+        install_package("bubblewrap", run)
+    except ServiceError as error:
+        return [], [str(error)]
+    return ["package bubblewrap"], []

@@ -16,12 +16,12 @@ from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from pathlib import Path
 
-from ..agent.deployment import Deployment
 from ..base.errors import CustodesError, RestoredNodeError
 from ..base.files import new_file
 from ..base.paths import make_directory, open_for_reading
 from ..base.untrusted import load_json
 from ..node.agent_environment import INTERPRETER, install_wheels
+from ..node.packages import install_bubblewrap
 from ..offline import escrow, operations
 from ..offline.certificate import CRYPTOGRAPHY_IMPORT_ERROR
 from ..offline.local_server import run_program
@@ -54,14 +54,14 @@ def _survey(host: SandboxHost, _options: Options) -> Options:
 
 
 def _equip(host: SandboxHost, options: Options) -> Options:
-    deployment = Deployment(_run_with_environment)
+    changes: list[str] = []
     if host.is_node:
-        deployment.install_bubblewrap()
+        changes, warnings = install_bubblewrap(_run_with_environment)
         if obstacle := find_obstacle():
-            raise RestoredNodeError(" ".join([f"Cannot set up the sandbox: {obstacle}.", *deployment.warnings]))
+            raise RestoredNodeError(" ".join([f"Cannot set up the sandbox: {obstacle}.", *warnings]))
     if "wheels" in options:
-        deployment.changes += install_wheels(options["wheels"], INTERPRETER, run_program)
-    return {"changed": bool(deployment.changes)}
+        changes += install_wheels(options["wheels"], INTERPRETER, run_program)
+    return {"changed": bool(changes)}
 
 
 def _run_with_environment(command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str, str]:

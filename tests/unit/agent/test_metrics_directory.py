@@ -9,7 +9,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_service, zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_service
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import DesiredState, Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.metrics_directory import follow_exporter
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.service import Service
@@ -39,8 +39,7 @@ def start_exporter(root, directory):
 
 
 @pytest.fixture
-def install(tmp_path, monkeypatch):
-    monkeypatch.setattr(zipapp, "build", lambda interpreter: f"#!{interpreter} -IS\nagent".encode())
+def install(tmp_path):
     host = FakeHost(tmp_path)
 
     def run(read, setting=DEFAULT_DIRECTORY, options=""):
@@ -48,7 +47,7 @@ def install(tmp_path, monkeypatch):
         config = {"metrics_file": f"{setting}/a.prom" if setting else None}
         units = {**UNITS, SERVICE: UNITS[SERVICE] + options}
         desired = DesiredState("canary", "/usr/local/bin/custodes", None, config, {}, units)
-        outcome = Service(desired, host.run, str(tmp_path)).install(verify=False)
+        outcome = Service(desired, host.run, str(tmp_path)).install(lambda _interpreter: b"agent", verify=False)
         installed = json.loads(host.file(desired.config_file).read_text())
         return (installed["metrics_file"] or "").rpartition("/")[0], outcome
 

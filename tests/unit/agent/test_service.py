@@ -12,9 +12,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import desired_state, service, zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import desired_state, service
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.records import BY_DIRECTORY
 from unit.agent.fake_host import CONFIG, CREDENTIALS, SERVICE, TIMER, UNITS, FakeHost, Killed, backdate
 
 AGENT, CONFIG_FILE = "/usr/local/bin/custodes", "/etc/custodes/detect.json"
@@ -22,10 +23,13 @@ SECRET = "/etc/custodes/credentials/chat-url"
 CHANGES = ["agent", "credential chat-url", "configuration", f"unit {SERVICE}", f"unit {TIMER}"]
 
 
+def build_agent(interpreter):
+    """Building the agent takes 50 ms, and other tests already cover its content."""
+    return f"#!{interpreter} -IS\nagent".encode()
+
+
 @pytest.fixture
-def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeHost:
-    # Building the agent takes 50 ms, and other tests already cover its content.
-    monkeypatch.setattr(zipapp, "build", lambda interpreter: f"#!{interpreter} -IS\nagent".encode())
+def host(tmp_path: Path) -> FakeHost:
     return FakeHost(tmp_path)
 
 
@@ -45,10 +49,10 @@ def make_service(host: FakeHost, *, check_mode: bool = False, **overrides: Any) 
 class TestPresent:
     def test_install_is_idempotent_and_matches_check_mode(self, host: FakeHost) -> None:
         before = host.tree()
-        preview = make_service(host, check_mode=True).install()
+        preview = make_service(host, check_mode=True).install(build_agent)
         assert host.tree() == before
         assert not any(call.startswith("systemctl") and "show" not in call for call in host.calls)
-        result = make_service(host).install()
+        result = make_service(host).install(build_agent)
         after = host.tree()
         assert preview.changes == result.changes
         assert preview.diff == result.diff
@@ -60,14 +64,14 @@ class TestPresent:
         ]
         for check_mode in (True, False):
             host.calls.clear()
-            rerun = make_service(host, check_mode=check_mode).install()
+            rerun = make_service(host, check_mode=check_mode).install(build_agent)
             assert (rerun.changes, rerun.diff, rerun.ran) == ([], [], False)
             assert rerun.report == result.report
             assert len(host.calls) == 2, "one call to systemd and one to the agent"
         assert host.tree() == after
 
     def test_installed_files_and_states(self, host: FakeHost) -> None:
-        make_service(host).install()
+        make_service(host).install(build_agent)
         for path, mode in ((AGENT, 0o755), (CONFIG_FILE, 0o600), (SECRET, 0o600)):
             assert host.file(path).stat().st_mode & 0o7777 == mode
         assert host.file(f"/etc/systemd/system/{TIMER}").stat().st_mode & 0o7777 == 0o644
@@ -81,7 +85,7 @@ class TestPresent:
         assert list(host.file("/run").iterdir()) == [host.file("/run/systemd")], "validation leaves no temporary files"
 
     def test_all_files_are_validated_before_the_installation(self, host: FakeHost) -> None:
-        make_service(host).install()
+        make_service(host).install(build_agent)
         order = [
             next(n for n, call in enumerate(host.calls) if part in call) for part in ("--check", "verify", "enable")
         ]
@@ -90,7 +94,7 @@ class TestPresent:
         assert host.validated_files["credentials"] == "chat-url"
         # The agent does not exist before the first installation, so the validated unit names Python instead.
         assert "ExecStart=/usr/bin/python3 detect" in host.validated_files["service"]
-        make_service(host, units={**UNITS, SERVICE: UNITS[SERVICE] + "Nice=1\n"}).install()
+        make_service(host, units={**UNITS, SERVICE: UNITS[SERVICE] + "Nice=1\n"}).install(build_agent)
         assert f"ExecStart={AGENT} detect" in host.validated_files["service"]
 
     def test_no_secret_in_results_or_calls(self, host: FakeHost) -> None:
@@ -98,7 +102,7 @@ class TestPresent:
             **CONFIG,
             "delivery": {"destinations": [{"name": "a", "url": "https://x/s3cr3t", "token": "s3cr3t2"}]},
         }
-        result = make_service(host, config=config).install()
+        result = make_service(host, config=config).install(build_agent)
         output = json.dumps([result.diff, result.changes, host.calls])
         assert "s3cr3t" not in output
         assert desired_state.MASK in output
@@ -111,42 +115,42 @@ class TestPresent:
     def test_existing_directories_keep_their_mode(self, host: FakeHost) -> None:
         host.file("/var/log/security").mkdir(parents=True)
         host.file("/var/log/security").chmod(0o750)
-        make_service(host).install()
+        make_service(host).install(build_agent)
         assert host.file("/var/log/security").stat().st_mode & 0o7777 == 0o750
 
     def test_interpreter_of_an_installed_agent_is_kept(self, host: FakeHost) -> None:
         host.file(AGENT).parent.mkdir(parents=True)
         host.file(AGENT).write_text("#!/opt/custodes/venv/bin/python -IS\nolder agent")
-        make_service(host).install()
+        make_service(host).install(build_agent)
         assert host.file(AGENT).read_text().startswith("#!/opt/custodes/venv/bin/python -IS\n")
-        result = make_service(host, interpreter="/usr/bin/python3.11").install()
+        result = make_service(host, interpreter="/usr/bin/python3.11").install(build_agent)
         assert result.changes == ["agent"]
         assert host.file(AGENT).read_text().startswith("#!/usr/bin/python3.11 -IS\n")
 
     def test_changed_mode_is_corrected(self, host: FakeHost) -> None:
-        make_service(host).install()
+        make_service(host).install(build_agent)
         host.file(SECRET).chmod(0o644)
-        assert make_service(host).install().changes == ["credential chat-url"]
+        assert make_service(host).install(build_agent).changes == ["credential chat-url"]
         assert host.file(SECRET).stat().st_mode & 0o7777 == 0o600
 
     def test_link_is_replaced_and_not_followed(self, host: FakeHost) -> None:
-        make_service(host).install()
+        make_service(host).install(build_agent)
         elsewhere = host.file("/elsewhere")
         elsewhere.write_bytes(host.file(CONFIG_FILE).read_bytes())
         elsewhere.chmod(0o600)
         host.file(CONFIG_FILE).unlink()
         host.file(CONFIG_FILE).symlink_to(elsewhere)
-        assert make_service(host).install().changes == ["configuration"]
+        assert make_service(host).install(build_agent).changes == ["configuration"]
         assert not host.file(CONFIG_FILE).is_symlink()
 
     def test_unused_credential_is_removed_unless_another_command_needs_it(self, host: FakeHost) -> None:
-        make_service(host).install()
+        make_service(host).install(build_agent)
         host.file("/etc/custodes/snapshot.json").write_text(json.dumps({"vault": {"secret_id_credential": "chat-url"}}))
         no_credentials = {"config": {**CONFIG, "delivery": {}}, "credentials": {}}
-        assert make_service(host, **no_credentials).install().changes == ["configuration"]
+        assert make_service(host, **no_credentials).install(build_agent).changes == ["configuration"]
         host.file("/etc/custodes/snapshot.json").unlink()
-        make_service(host).install()
-        assert make_service(host, **no_credentials).install().changes == [
+        make_service(host).install(build_agent)
+        assert make_service(host, **no_credentials).install(build_agent).changes == [
             "configuration",
             "credential chat-url removed",
         ]
@@ -155,22 +159,22 @@ class TestPresent:
     def test_credential_from_another_source_is_used(self, host: FakeHost) -> None:
         host.file(SECRET).parent.mkdir(parents=True)
         host.file(SECRET).write_text("by hand")
-        make_service(host, credentials={}).install()
+        make_service(host, credentials={}).install(build_agent)
         assert host.validated_files["credentials"] == "chat-url"
         assert host.file(SECRET).read_text() == "by hand"
 
     def test_stopped_or_changed_timer_is_restored(self, host: FakeHost) -> None:
-        make_service(host).install()
+        make_service(host).install(build_agent)
         host.active = host.enabled = False
-        assert make_service(host).install().changes == ["timer enabled", "timer started"]
-        result = make_service(host, units={**UNITS, TIMER: "[Timer]\nOnCalendar=hourly\n"}).install()
+        assert make_service(host).install(build_agent).changes == ["timer enabled", "timer started"]
+        result = make_service(host, units={**UNITS, TIMER: "[Timer]\nOnCalendar=hourly\n"}).install(build_agent)
         assert result.changes == [f"unit {TIMER}", "timer restarted"]
         assert host.loaded[TIMER] == "[Timer]\nOnCalendar=hourly\n"
 
     def test_systemd_output_about_units_becomes_a_warning(self, host: FakeHost) -> None:
         line = f"{host.root}/run/custodes-detect.new/units/{TIMER}:3: Unknown key name 'X', ignoring."
         host.stderr_by_program["systemd-analyze"] = f"{line}\n/lib/systemd/system/other.service:1: what is this\n"
-        assert make_service(host).install().warnings == [f"{TIMER}:3: Unknown key name 'X', ignoring."]
+        assert make_service(host).install(build_agent).warnings == [f"{TIMER}:3: Unknown key name 'X', ignoring."]
 
 
 class TestVerify:
@@ -179,61 +183,61 @@ class TestVerify:
         with pytest.raises(
             ServiceError, match=r"first run failed: Cannot write.*\nEnd of the journal:\nline of the journal"
         ) as caught:
-            make_service(host).install()
+            make_service(host).install(build_agent)
         assert f"systemctl start {SERVICE}" in str(caught.value)
         assert (host.active, host.enabled) == (True, True)
 
     def test_problem_of_an_older_run_is_not_reported(self, host: FakeHost) -> None:
         host.problem = "older problem"
         with pytest.raises(ServiceError):
-            make_service(host).install()
+            make_service(host).install(build_agent)
         host.failures[f"start {SERVICE}"] = "new problem"
         with pytest.raises(ServiceError, match="new problem") as caught:
-            make_service(host).install()
+            make_service(host).install(build_agent)
         assert "older" not in str(caught.value)
 
     def test_failed_last_run_is_repeated(self, host: FakeHost) -> None:
         host.problem = "x"
         with pytest.raises(ServiceError):
-            make_service(host).install()
+            make_service(host).install(build_agent)
         with pytest.raises(ServiceError):
-            make_service(host).install()
+            make_service(host).install(build_agent)
         host.problem = None
-        result = make_service(host).install()
+        result = make_service(host).install(build_agent)
         assert (result.changes, result.ran) == ([], True)
-        assert make_service(host).install().ran is False
+        assert make_service(host).install(build_agent).ran is False
 
     def test_killed_last_run_is_repeated(self, host: FakeHost) -> None:
-        make_service(host).install()
+        make_service(host).install(build_agent)
         host.result = "timeout"
-        assert make_service(host).install().ran is True
+        assert make_service(host).install(build_agent).ran is True
 
     def test_service_runs_again_if_its_last_run_is_older_than_the_last_change(self, host: FakeHost) -> None:
-        make_service(host).install()
+        make_service(host).install(build_agent)
         assert host.report is not None
         host.report["started"] = "2026-01-01T00:00:00Z"
-        assert make_service(host).install().ran is True
+        assert make_service(host).install(build_agent).ran is True
         os.utime(host.file(CONFIG_FILE), (4e9, 4e9))
-        assert make_service(host).install().ran is True
+        assert make_service(host).install(build_agent).ran is True
         backdate(host, 60)
         os.utime(host.file(CONFIG_FILE), (1e9, 1e9))
-        assert make_service(host).install().ran is False
+        assert make_service(host).install(build_agent).ran is False
 
     def test_waits_for_a_run_in_progress(self, host: FakeHost) -> None:
         host.activating = True
-        make_service(host).install()
+        make_service(host).install(build_agent)
         assert host.calls.count(f"systemctl start {SERVICE}") == 2
 
     def test_service_is_not_run_if_verify_is_false(self, host: FakeHost) -> None:
         host.problem = "x"
-        result = make_service(host).install(verify=False)
+        result = make_service(host).install(build_agent, verify=False)
         assert (result.report, result.ran) == (None, False)
         assert f"systemctl start {SERVICE}" not in host.calls
 
     def test_missing_report_is_a_failure(self, host: FakeHost) -> None:
         host.failures["--last"] = "no run yet"
         with pytest.raises(ServiceError, match="The run wrote no report"):
-            make_service(host).install()
+            make_service(host).install(build_agent)
 
 
 class TestRefusals:
@@ -241,7 +245,7 @@ class TestRefusals:
         before = host.tree()
         for check_mode in (True, False):
             with pytest.raises(ServiceError, match=match):
-                make_service(host, check_mode=check_mode, **options).install()
+                make_service(host, check_mode=check_mode, **options).install(build_agent)
             assert host.tree() == before
 
     def test_host_without_systemd(self, host: FakeHost) -> None:
@@ -289,8 +293,8 @@ class TestRefusals:
     def test_simultaneous_runs(self, host: FakeHost) -> None:
         first = make_service(host)
         with first._staging_directory(), pytest.raises(ServiceError, match="Another run"):
-            make_service(host).install()
-        make_service(host).install()
+            make_service(host).install(build_agent)
+        make_service(host).install(build_agent)
 
     def test_credential_name_outside_the_directory(self, host: FakeHost) -> None:
         assert desired_state.credential_names({"x_credential": "../../shadow", "y_credential": "good"}) == {"good"}
@@ -299,20 +303,22 @@ class TestRefusals:
 class TestAbsent:
     def uninstall(self, host: FakeHost, *, purge: bool = False) -> list[str]:
         before = host.tree()
-        preview = make_service(host, check_mode=True).uninstall(purge=purge)
+        preview = make_service(host, check_mode=True).uninstall(purge=purge, job_files=BY_DIRECTORY)
         assert host.tree() == before
-        result = make_service(host).uninstall(purge=purge)
+        result = make_service(host).uninstall(purge=purge, job_files=BY_DIRECTORY)
         assert (preview.changes, preview.diff) == (result.changes, result.diff)
         after = host.tree()
         for check_mode in (True, False):
-            assert make_service(host, check_mode=check_mode).uninstall(purge=purge).changes == []
+            assert (
+                make_service(host, check_mode=check_mode).uninstall(purge=purge, job_files=BY_DIRECTORY).changes == []
+            )
         assert host.tree() == after
         assert (host.active, host.enabled, host.loaded) == (False, False, {})
         return sorted(after)
 
     @pytest.fixture
     def installed_host(self, host: FakeHost) -> FakeHost:
-        make_service(host).install()
+        make_service(host).install(build_agent)
         for path in ("lib/custodes/detection/baseline.json", "lib/metrics/host_detection.prom"):
             host.file(f"/var/{path}").write_text("x")
         for name in ("alerts.log", "alerts.log.1", "degraded-mode.log", "of-others.log"):
@@ -340,7 +346,7 @@ class TestAbsent:
         assert {"usr/local/bin/custodes", SECRET[1:], "etc/custodes/snapshot.json"} <= set(remaining_files)
 
     def test_removal_changes_nothing_if_not_installed(self, host: FakeHost) -> None:
-        assert make_service(host).uninstall(purge=True).changes == []
+        assert make_service(host).uninstall(purge=True, job_files=BY_DIRECTORY).changes == []
 
     def test_unrelated_files_are_kept(self, installed_host: FakeHost) -> None:
         for name in ("notes", "baseline.json.d/file"):
@@ -356,7 +362,7 @@ class TestAbsent:
         installed_host.file(CONFIG_FILE).write_text(json.dumps({**config, "state_directory": "/srv/state"}))
         installed_host.file("/srv/state").mkdir(parents=True)
         installed_host.file("/srv/state/state.json").write_text("x")
-        make_service(installed_host).uninstall(purge=True)
+        make_service(installed_host).uninstall(purge=True, job_files=BY_DIRECTORY)
         assert not installed_host.file("/srv/state").exists()
 
 
@@ -394,13 +400,13 @@ class Killer:
 def test_next_run_completes_an_installation_that_was_killed_at_any_point(
     host: FakeHost, tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    make_service(host).install()
+    make_service(host).install(build_agent)
     killer = Killer(monkeypatch)
     for kill_after in range(1, 60):
         new_host = FakeHost(tmp_path_factory.mktemp("killed"))
         if killer.survives(kill_after, make_service(new_host).install):
             break
-        result = make_service(new_host).install()
+        result = make_service(new_host).install(build_agent)
         assert new_host.tree() == host.tree()
         assert (new_host.active, new_host.enabled, new_host.loaded) == (True, True, UNITS)
         assert result.report is not None
@@ -415,22 +421,22 @@ def test_killed_upgrade_is_completed(
     killer = Killer(monkeypatch)
     for kill_after in range(1, 60):
         new_host = FakeHost(tmp_path_factory.mktemp("killed"))
-        make_service(new_host).install()
+        make_service(new_host).install(build_agent)
         if killer.survives(kill_after, make_service(new_host, units=new_units).install):
             break
         new_host.calls.clear()
-        make_service(new_host, units=new_units).install()
+        make_service(new_host, units=new_units).install(build_agent)
         assert (new_host.active, new_host.loaded) == (True, new_units), f"killed after {kill_after}"
     assert 5 < kill_after < 59
 
 
 def test_units_that_systemd_has_not_loaded_yet(host: FakeHost) -> None:
-    make_service(host).install()
+    make_service(host).install(build_agent)
     host.loaded = dict.fromkeys(UNITS, "older")
-    assert make_service(host, check_mode=True).install().changes == ["systemd reloaded", "timer restarted"]
-    assert make_service(host).install().changes == ["systemd reloaded", "timer restarted"]
+    assert make_service(host, check_mode=True).install(build_agent).changes == ["systemd reloaded", "timer restarted"]
+    assert make_service(host).install(build_agent).changes == ["systemd reloaded", "timer restarted"]
     assert host.loaded == UNITS
-    assert make_service(host).install().changes == []
+    assert make_service(host).install(build_agent).changes == []
 
 
 @pytest.mark.slow
@@ -440,12 +446,12 @@ def test_killed_removal_is_completed(
     killer = Killer(monkeypatch)
     for kill_after in range(1, 60):
         new_host = FakeHost(tmp_path_factory.mktemp("killed"))
-        make_service(new_host).install()
+        make_service(new_host).install(build_agent)
         new_host.file("/var/lib/metrics/host_detection.prom").write_text("x")
         # Removal gets fewer options than installation, so the existing files determine what to remove.
         if killer.survives(kill_after, make_service(new_host, config={}, credentials={}).uninstall, purge=True):
             break
-        make_service(new_host, config={}, credentials={}).uninstall(purge=True)
+        make_service(new_host, config={}, credentials={}).uninstall(purge=True, job_files=BY_DIRECTORY)
         assert new_host.tree() == {}
         assert (new_host.active, new_host.loaded) == (False, {})
     assert 8 < kill_after < 59

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from unit.modules.runner import Runner
 
@@ -151,7 +151,7 @@ def test_imports_in_nested_blocks_are_included(template: str) -> None:
 def test_runs_isolated_from_an_empty_directory(content: bytes, tmp_path: Path) -> None:
     agent = tmp_path / "bin" / "custodes"
     agent.parent.mkdir()
-    zipapp.write(agent, content)
+    program.write(agent, content)
     assert agent.stat().st_mode & 0o7777 == 0o755
     (tmp_path / "empty").mkdir()
 
@@ -208,8 +208,8 @@ class TestModule:
         assert agent.stat().st_mode & 0o7777 == 0o755
 
     def test_interpreter_is_read_only_from_an_agent_file(self) -> None:
-        assert zipapp.parse_interpreter(b"#!/opt/python -IS\nPK") == "/opt/python"
-        assert zipapp.parse_interpreter(b"#!/bin/sh\nexit 0\n") is None
+        assert program.parse_interpreter(b"#!/opt/python -IS\nPK") == "/opt/python"
+        assert program.parse_interpreter(b"#!/bin/sh\nexit 0\n") is None
 
     def test_missing_directory(self, install: Runner, tmp_path: Path) -> None:
         result: dict[str, Any] = install.fails(path=str(tmp_path / "missing" / "custodes"))

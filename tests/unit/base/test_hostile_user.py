@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import (
     files,
@@ -107,7 +107,7 @@ ON_FILE: dict[str, Operation] = {
     "playbook lock": lambda path: lock_playbook(path.parent),
     "marker": lambda path: append_to_file("marker", str(path)),
     "agent file": lambda path: Host().read(str(path)),
-    "installed agent": zipapp.read_installed,
+    "installed agent": program.read_installed,
     "journal": lambda path: Journal.load(path.parent),
 }
 FILE_NAMES = {"playbook lock": playbook_lock.lock_file(Path(), "run").name, "journal": JOURNAL_FILE}

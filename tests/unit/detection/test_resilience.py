@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import detect, zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import detect, program, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import (
     host_scan,
     job,
@@ -148,7 +148,7 @@ def test_an_idle_process_is_skipped_until_it_runs_or_loses_its_file(
 @pytest.fixture(scope="module")
 def agent(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("agent") / "custodes"
-    zipapp.write(path, zipapp.build(sys.executable))
+    program.write(path, zipapp.build(sys.executable))
     return path
 
 

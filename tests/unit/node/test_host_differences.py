@@ -10,12 +10,12 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deployment import Deployment
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.snapshot_service import SnapshotService
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import programs
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import set_up_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import seal_check, server_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.node.packages import install_bubblewrap
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import find_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
 from tools.checkout import ROOT
@@ -66,10 +66,9 @@ def test_apt_updates_its_lists_and_suspends_needrestart(monkeypatch, last_status
         return statuses.pop(0), "", "E: Unable to locate"
 
     monkeypatch.setattr(shutil, "which", lambda name: name == "apt-get")
-    deployment = Deployment(run)
-    deployment.install_bubblewrap()
+    changes, warnings = install_bubblewrap(run)
     assert calls == [("install", "1"), ("update", "1"), ("install", "1")]
-    assert ("Unable to locate" in str(deployment.warnings)) == bool(last_status) != bool(deployment.changes)
+    assert ("Unable to locate" in str(warnings)) == bool(last_status) != bool(changes)
 
 
 def iter_installations(tasks):
