@@ -20,7 +20,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location 
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.masking import describe_masking
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import LONG, SHORT, parse_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import (
+    LONG,
+    SHORT,
+    parse_pods,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
     Action,
     masks_secrets,

@@ -32,7 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options 
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.pipeline import validate_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl, ask_to_apply
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl_objects import apply_objects
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import pin_context
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import pin_context
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest, write_file

@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import ask_to_apply
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_objects import Object
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest, write_file
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (

@@ -40,10 +40,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.se
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_server import read_pod_server
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import read_pod_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction

@@ -27,10 +27,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_cert
     NodeCertificate,
     read_leaf,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import find_token
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import Route
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import find_token
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.node_certificates import (
     read_ca_files,

@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
     Settings,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import find_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import find_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask

@@ -17,9 +17,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.po
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_for_cronjob
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.removal import plan_removal
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR, VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import (
+    HVAC_IMPORT_ERROR,
+    VaultClient,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh

@@ -35,8 +35,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.su
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import (
     Registered,
     collect_free_bytes,

@@ -36,9 +36,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.works
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_bool
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import restore_input
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask

@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sa
     choose_place,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_bool
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import pod_selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods import selection as pod_selection
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender

@@ -38,10 +38,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sa
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import MANIFEST_SUFFIX
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import is_url
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
     drop_repeated,
     find_key_shares,
 )

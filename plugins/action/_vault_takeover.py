@@ -34,7 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ru
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import TAKEOVER_KEYS
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import RECOVERY
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import RECOVERY
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit

@@ -21,9 +21,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection im
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.questions import ask_for_token
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit

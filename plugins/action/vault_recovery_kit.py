@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content i
     correct_host,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import read_outside_options
 

@@ -52,13 +52,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.option
     locate_snapshot,
     parse_stores,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.active_site import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.active import (
     get_active_hosts,
     get_all_hosts,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import find_edition, read_former_records
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest

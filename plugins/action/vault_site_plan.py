@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Plan the deployment of two sites. The decisions are in module_utils/vault/site_plan.py."""
+"""Plan the deployment of two sites. The decisions are in module_utils/vault_api/sites/plan.py."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from typing import Any
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible_collections.custodes.security_dr.plugins.filter.server_address import server_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.site_plan import Host, plan_deployment
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.plan import Host, plan_deployment
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 
 SPEC: dict[str, dict[str, Any]] = {

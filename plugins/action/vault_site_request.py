@@ -19,8 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
     hide_secrets,
     make_connection,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.login_history import LoginHistory
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.history import LoginHistory
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh

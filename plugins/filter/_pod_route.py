@@ -51,8 +51,8 @@ _value:
 
 def pod_route(options: Mapping[str, Any], long: object, short: object) -> dict[str, Any]:
     """Return the options to add. Only `short` replaces an address without pods. Raises CustodesError."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
-    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_route import find_route
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_options
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.route import find_route
 
     own = options.get("kubernetes")
     selected = pods(own or long, short)

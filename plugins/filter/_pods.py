@@ -9,7 +9,10 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import VARIABLES, select_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import (
+    VARIABLES,
+    select_pods,
+)
 
 DOCUMENTATION = r"""
 name: _pods

@@ -46,7 +46,10 @@ _value:
 
 def server_settings(text: str | None, name: str) -> dict[str, Any]:
     """Return the settings."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration, is_true
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import (
+        Configuration,
+        is_true,
+    )
 
     try:
         config, problem = Configuration.parse(str(text or ""), name), ""

@@ -49,7 +49,7 @@ CONNECTION_PATHS = ("ca_cert", "cacert", "cert_auth_public_key", "cert_auth_priv
 
 def controller_connection(options: Any, *, environment: bool = True) -> Any:
     """Return the options with absolute paths. Invalid options stay for the module to refuse. Raises ValueError."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import (
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import (
         CLIENT_PAIR,
         SOURCES,
         list_set,

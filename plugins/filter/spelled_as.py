@@ -46,7 +46,7 @@ _value:
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.addresses import spelled_as
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.addresses import spelled_as
 
 
 class FilterModule:

@@ -42,7 +42,7 @@ from typing import Any
 
 def with_token(options: Mapping[str, Any], answer: str | None) -> dict[str, Any]:
     """Return the options with the token as their login."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 
     return auth.with_token(options, answer)
 

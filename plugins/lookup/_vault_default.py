@@ -36,7 +36,7 @@ import os
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]

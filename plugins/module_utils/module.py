@@ -32,16 +32,16 @@ from .base.renamed import with_earlier_keys
 from .base.secret_values import clean_secret, clean_secrets
 from .base.text import escape_message, escape_result
 from .net.addresses import normalize_address
-from .vault.key_shares import describe_invalid, drop_repeated, find_key_shares
+from .vault_api.login.key_shares import describe_invalid, drop_repeated, find_key_shares
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
 # those imports, so `vault.client` is imported lazily.
 if TYPE_CHECKING:
-    from .vault.client import VaultClient
-    from .vault.connection import Connection
+    from .vault_api.client import VaultClient
+    from .vault_api.connection import Connection
 
 AUTH_METHODS = ("token", "approle", "kubernetes", "jwt", "userpass", "ldap", "cert", "aws_iam")
-"""Values of auth_method: `token`, and the methods of vault/auth.py."""
+"""Values of auth_method: `token`, and the methods of vault_api/login/auth.py."""
 
 PODS_SPEC: dict[str, Any] = {
     "type": "dict",
@@ -56,7 +56,7 @@ PODS_SPEC: dict[str, Any] = {
 
 
 def _read_default(option: str) -> str:
-    from .vault.environment import read_option  # noqa: PLC0415 - it imports ssl
+    from .vault_api.environment import read_option  # noqa: PLC0415 - it imports ssl
 
     if value := read_option(os.environ, option):
         return value
@@ -297,21 +297,21 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
 
     def need_hvac(self) -> None:
         """Fail if hvac is missing. A module calls this method if only some of its options need Vault."""
-        from .vault.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
+        from .vault_api.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
 
         if HVAC_IMPORT_ERROR is not None:
             self.fail_json(msg=missing_required_lib("hvac"), exception=str(HVAC_IMPORT_ERROR))
 
     def connection(self, url: str | None = None) -> Connection:
         """Return the connection settings. If `url` is given, it overrides the url option. Raises VaultConfigError."""
-        from .vault.connection import Connection  # noqa: PLC0415
+        from .vault_api.connection import Connection  # noqa: PLC0415
 
         return Connection.from_options(self.params, url)
 
     def login(self, url: str | None = None) -> VaultClient:
         """Return a client that is logged in. Raises VaultError."""
-        from .vault import auth  # noqa: PLC0415
-        from .vault.client import VaultClient  # noqa: PLC0415
+        from .vault_api.client import VaultClient  # noqa: PLC0415
+        from .vault_api.login import auth  # noqa: PLC0415
 
         client = VaultClient(self.connection(url))
         auth.authenticate(client, self.params, os.environ)
@@ -320,7 +320,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     @contextmanager
     def session(self, url: str | None = None) -> Iterator[VaultClient]:
         """Log in, and revoke the token at the end of the block. Raises VaultError."""
-        from .vault.login_refusals import explaining_denials  # noqa: PLC0415
+        from .vault_api.login.refusals import explaining_denials  # noqa: PLC0415
 
         client = self.login(url)
         try:

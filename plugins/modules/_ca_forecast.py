@@ -74,7 +74,9 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import CA_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.forecast import Forecast
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import avoid_standby_reads
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.consistency import (
+    avoid_standby_reads,
+)
 
 
 def main() -> None:

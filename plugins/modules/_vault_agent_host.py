@@ -62,7 +62,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.histo
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import FirstRuns
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import STAGE_DIRECTORY
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import STAGE_DIRECTORY
 
 
 def _list_secrets(job: Mapping[str, Any]) -> set[str]:

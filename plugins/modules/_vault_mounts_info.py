@@ -50,9 +50,9 @@ checked:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import mount_guard
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts import guard as mount_guard
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import read_cluster
 
 
 def _check(module: SecurityDrModule) -> bool:

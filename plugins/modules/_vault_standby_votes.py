@@ -64,7 +64,7 @@ demoted:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.standby_votes import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.standby_votes import (
     demote_standby,
     plan_demotion,
 )

@@ -54,7 +54,7 @@ from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stored_votes import wait_for_votes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.stored_votes import wait_for_votes
 
 
 def main() -> None:

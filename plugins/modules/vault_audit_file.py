@@ -61,7 +61,10 @@ file_path:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.audit import enable_file, file_device
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.audit import (
+    enable_file,
+    file_device,
+)
 
 
 def main() -> None:

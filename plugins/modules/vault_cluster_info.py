@@ -103,9 +103,13 @@ import os
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import GOALS, read_cluster, wait_for
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import (
+    GOALS,
+    read_cluster,
+    wait_for,
+)
 
 
 def main() -> None:

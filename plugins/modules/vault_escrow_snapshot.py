@@ -184,7 +184,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.opera
     ESCROW_SPEC,
     build_escrow_request,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
 
 
 def _create(module: SecurityDrModule) -> Mapping[str, Any]:

@@ -84,15 +84,15 @@ token:
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.generate_root import (
     generate_root,
     is_allowed,
     refusal_reason,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import wait_for
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import read_health
 
 
 def main() -> None:

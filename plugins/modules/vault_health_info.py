@@ -147,9 +147,9 @@ import os
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError, VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import read_health
 
 
 def main() -> None:

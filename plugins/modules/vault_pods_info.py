@@ -84,7 +84,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.pods import inspect_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Manifest, known_dependencies
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 
 
 def main() -> None:

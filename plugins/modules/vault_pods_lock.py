@@ -67,7 +67,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
     lock_pods,
     release_lease,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 
 
 def main() -> None:

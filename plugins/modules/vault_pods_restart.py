@@ -78,8 +78,8 @@ pods:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pods import restart_statefulset
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.restart import restart_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 
 
 def main() -> None:

@@ -64,7 +64,7 @@ promoted:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import promote
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import promote
 
 
 def main() -> None:

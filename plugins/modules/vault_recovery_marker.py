@@ -80,7 +80,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
     check_marker,
     create_marker,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 
 
 def main() -> None:

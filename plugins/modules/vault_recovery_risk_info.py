@@ -84,7 +84,7 @@ problem:
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import STOPPING_RISKS
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.risks import assess, summarize
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 
 
 def main() -> None:

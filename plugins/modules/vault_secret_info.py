@@ -119,7 +119,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultConfigError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.canaries import read_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.canaries import read_secrets
 
 
 def main() -> None:

@@ -46,7 +46,7 @@ line:
 
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import (
     search_log,
 )
 

@@ -128,7 +128,7 @@ from dataclasses import fields
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot_access import Access, grant
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.snapshot_access import Access, grant
 
 _ACCESS_OPTIONS = [field.name for field in fields(Access) if field.name not in ("holder", "is_on_node")]
 

@@ -94,10 +94,10 @@ migration:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.join import join_and_unseal
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import check_key_shares
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import check_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.join import join_and_unseal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import (
     seal_status,
 )
 

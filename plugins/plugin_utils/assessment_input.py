@@ -33,9 +33,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection im
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.discovery import Backup
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import SHORT, VARIABLES
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import SHORT, VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import explain_unread
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
     open_kubectl,
     parse_selection,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import pin_context
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import pin_context
 
 
 def select_cluster(value: object) -> dict[str, Any]:

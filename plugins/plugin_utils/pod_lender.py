@@ -21,9 +21,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.pod_l
     copy_programs,
     open_program_directory,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import VARIABLES
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_server import PodServer, read_pod_server
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import open_statefulset
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import (
+    PodServer,
+    read_pod_server,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 

@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.pod_l
     PROGRAM,
     open_program_directory,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_server import PodServer
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import PodServer
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.sandbox_channel import Execute, feed
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 

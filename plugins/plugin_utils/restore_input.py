@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
     Settings,
     needs_age_key,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import find_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import find_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 
 _RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")

@@ -33,9 +33,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.se
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.environment import read_option, read_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_route import find_route
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_selection import LONG, SHORT, select_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import (
+    read_option,
+    read_options,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.route import find_route
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import (
+    LONG,
+    SHORT,
+    select_pods,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import wheels
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import as_template

@@ -32,7 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sa
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.saved_agent import SavedAgent
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import RestoreTestSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import without_verbosity
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 

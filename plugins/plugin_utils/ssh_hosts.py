@@ -20,9 +20,9 @@ from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import SSH_VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.ssh import Ssh
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import NO_DETOUR, Route
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import GROUPS
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.ssh_detour import Gateway, SshDetour
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import NO_DETOUR, Route
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.ssh_detour import Gateway, SshDetour
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set, to_plain

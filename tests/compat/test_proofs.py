@@ -11,7 +11,7 @@ import subprocess
 import textwrap
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.dead_mounts import list_lacking
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.dead import list_lacking
 from lab import Lab
 from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, binary, identify
 from lab.playbook import ROOT

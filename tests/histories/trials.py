@@ -12,7 +12,7 @@ from datetime import datetime, timezone
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from lab.recovery import Recovery
 
 from .agent_host import CLOCK_STEP

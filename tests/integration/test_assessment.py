@@ -24,9 +24,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import SNAPSHOT
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import SNAPSHOT
 from lab.binaries import server
 from lab.disasters import start_worlds
 from lab.playbook import ROOT, Playbook, take_snapshot

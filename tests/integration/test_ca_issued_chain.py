@@ -14,8 +14,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.forecast import Forecast
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.limits import read_limits
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.run_ansible import Ansible, Result, Task, check_and_apply_twice, task
 from lab import Lab
 from lab.endpoint import TlsServer, connect

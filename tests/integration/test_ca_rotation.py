@@ -20,8 +20,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from cryptography import x509
 from lab import Lab
 from lab.endpoint import TlsServer, connect, keep_connecting

@@ -13,8 +13,8 @@ import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.run_ansible import Ansible, check_and_apply_twice, task
 from lab import Lab
 from lab.vault import VaultCluster

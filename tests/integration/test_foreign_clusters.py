@@ -17,10 +17,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     CustodesError,
     VaultAuthError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import canaries, operator
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts import canaries
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import operator
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import (
+    wait_for,
+    wait_for_peers,
+)
 
 
 def connect(cluster, token=None):

@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.assessment im
 from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from lab.documented import commands
 from lab.playbook import ROOT, Playbook, make_origin
 from lab.processes import wait_for

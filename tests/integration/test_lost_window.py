@@ -21,7 +21,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AuditError
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import access, job
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.sources import Source
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from cryptography import x509
 from lab import Lab
 from lab.afternoon import VALUE, Afternoon, index, run_canary, wrap

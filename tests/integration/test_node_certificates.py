@@ -15,9 +15,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_p
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import own_pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import read_leaf
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.certificates import issue_temporary
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import approle
 from lab.pki import Authority
 from lab.playbook import Playbook
 

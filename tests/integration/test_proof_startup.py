@@ -11,8 +11,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_p
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Bench
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.startup import Startup
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.seal import Seal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.seal import Seal
 from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, binary
 from lab.debian import install_programs
 

@@ -56,14 +56,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.se
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import check_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle, auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_peers
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.listing import list_keys
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import CANARY, MARK
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.listing import list_keys
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import approle, auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.secrets import check_secret
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import read_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import CANARY, MARK
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
 from lab.binaries import server
 from lab.cloud import SeaweedFS
 from lab.estate import ADMINISTRATOR_POLICY

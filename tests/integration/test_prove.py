@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline impor
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import find_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import CANARY
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import CANARY
 from lab.binaries import OPENBAO, OPENBAO_2_7, binary
 from lab.disasters import start_worlds
 from lab.playbook import Playbook

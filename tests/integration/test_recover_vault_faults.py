@@ -19,9 +19,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup import
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, VaultMissedRestoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import host_steps as hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for as wait_until
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import wait_for as wait_until
 from integration.run_ansible import Ansible
 from lab import Lab, LabError
 from lab.balancer import balance_connections, balance_requests

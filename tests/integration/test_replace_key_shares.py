@@ -6,9 +6,9 @@
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.replace.key_shares import read_challenge
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.key_check import decrypt_with_shares
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import read_peers
 from lab.backup import rekey
 
 

@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.file
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from lab import archives
 from lab.disasters import start_worlds
 from lab.recovery import Recovery, kill

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escro
     verify_escrow,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import Sandbox
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import operator
 from lab.binaries import vault_binary
 from lab.debian import install_programs
 from lab.restored import deny_capabilities, restore

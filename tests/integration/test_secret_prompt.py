@@ -7,7 +7,7 @@ import json
 import os
 from contextlib import closing
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.key_shares import parse_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares
 from lab.playbook import ROOT, ansible_playbook
 from lab.processes import spawn, wait_for
 from lab.terminal import Terminal

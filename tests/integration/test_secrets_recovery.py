@@ -24,8 +24,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline impor
     secrets_objects,
     secrets_write_back,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.run_ansible import Ansible
 from lab import Lab
 from lab.playbook import Finished, Origin, Playbook, make_origin, take_snapshot

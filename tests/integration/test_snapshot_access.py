@@ -10,7 +10,7 @@ from typing import Any
 
 import hvac
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import approle
 from lab.lab import Lab
 from lab.vault import VaultCluster
 from unit.modules.runner import Runner

@@ -26,8 +26,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.processes import wait_for

@@ -21,8 +21,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescu
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import rewrite
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.keys import Keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.reader.storage import Storage
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.test_prove import spoil
 from lab.debian import install_programs
 from lab.playbook import Playbook, make_origin, take_snapshot

@@ -16,10 +16,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secre
     Cluster,
     Collection,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import authenticate
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.survey import Survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import authenticate
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.secrets import check_secret
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.survey import Survey
 from lab.processes import wait_for
 
 pytestmark = pytest.mark.quick

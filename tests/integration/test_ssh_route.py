@@ -30,10 +30,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import Endpoint, fetch_peer_chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import ssh_detour
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import NO_DETOUR, Route, open_socket
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import ssh_detour
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import NO_DETOUR, Route, open_socket
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from lab.sshd import prepare_sshd
 

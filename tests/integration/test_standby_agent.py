@@ -9,7 +9,7 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.standby import run_standby
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 from lab.processes import wait_for
 
 pytestmark = [pytest.mark.extra, pytest.mark.openbao]

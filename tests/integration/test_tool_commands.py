@@ -16,7 +16,7 @@ from pathlib import Path
 
 import hvac
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.own_objects import AUTH_MOUNT, SNAPSHOT
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import AUTH_MOUNT, SNAPSHOT
 from cryptography import x509
 from integration.run_ansible import task
 from lab.binaries import Packaged, binary

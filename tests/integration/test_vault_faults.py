@@ -19,10 +19,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup import
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup import upload as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import errors
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotCorruptError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster as cluster_utils
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import health
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import cluster as cluster_utils
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import health
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.archives import write_archive

@@ -9,7 +9,7 @@ import json
 import os
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.active_site import find_active_site
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.active import find_active_site
 from lab.playbook import Playbook
 from lab.processes import wait_for
 

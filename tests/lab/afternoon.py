@@ -16,9 +16,9 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import take_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.job import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle import SNAPSHOT_POLICY
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import SNAPSHOT_POLICY
 
 from .canary import enable_audit
 from .playbook import ROOT, Origin

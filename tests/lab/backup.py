@@ -12,7 +12,7 @@ from typing import Any
 
 import hvac
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle import snapshot_policy
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import snapshot_policy
 
 from .playbook import ROOT
 from .processes import LabError

@@ -29,9 +29,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import own_objects
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import own_objects
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 
 from .backup import rekey
 from .cloud import steal

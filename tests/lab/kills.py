@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.verifi
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import data_steps as restore
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 
 from .playbook import Finished
 from .processes import LabError

@@ -22,8 +22,8 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import Source
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import manifest as manifests
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 
 from .lab import Lab
 from .pki import write_private

@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import search_log
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import search_log
 
 from .playbook import Finished, Origin
 

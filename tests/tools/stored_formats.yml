@@ -34,7 +34,7 @@
   constant: recovery.engine.journal_formats.JOURNAL_FORMAT
 - data: "[record of the active site](../guides/second-site.md)"
   file: "`/etc/custodes/site.json`"
-  constant: vault.sites.FORMAT
+  constant: vault_api.sites.record.FORMAT
 - data: "recovery kit"
   file: "`kit.json`"
   constant: kit.directory.FORMAT

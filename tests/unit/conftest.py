@@ -9,7 +9,7 @@ import os
 from pathlib import Path
 
 import pytest
-from unit.vault.fake import Clock, FakeVault
+from unit.vault_api.fake import Clock, FakeVault
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.aws_profile import resolve_profile
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import _find_aws_credentials
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import _find_aws_credentials
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 

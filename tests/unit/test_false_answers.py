@@ -32,13 +32,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernete
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import timestamp
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import unseal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import unseal
 from unit.modules.runner import Runner
 from unit.test_hostile_responses import answer
 from unit.test_hostile_servers import serve
-from unit.vault.fake import URL, FakeVault, node
+from unit.vault_api.fake import URL, FakeVault, node
 
 ROLES = Path(__file__).parents[2] / "roles"
 

@@ -30,13 +30,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import operator
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import operator
 from OpenSSL import SSL
 from unit.closed_port import CLOSED
 from unit.test_hostile_servers import MIB, open_bucket, serve
-from unit.vault.fake import FakeVault
+from unit.vault_api.fake import FakeVault
 
 pytestmark = pytest.mark.usefixtures("clean")
 ENTITY = '<!DOCTYPE r [<!ENTITY e "x">]><r><Name>&e;</Name></r>'

@@ -21,8 +21,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernete
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import origin_query as origin
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from unit.notify.deliveries import World
 from unit.test_untrusted import check_heartbeat
 

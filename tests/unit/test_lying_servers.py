@@ -26,10 +26,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.notify.spool 
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.certificate import loopback_certificate
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import Endpoint, fetch_peer_chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import new_login as login
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from OpenSSL import SSL
 from unit.closed_port import CLOSED
 from unit.recovery import test_preflight as recovery

@@ -22,9 +22,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     describe_exposed_urls,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_migration import EscrowNode
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import describe_proxy
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import hide_in_server_error
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.failures import describe_proxy
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import hide_in_server_error
 from unit.detection.excerpts import extract_lines
 
 SHARE = "SesameXyZAbCdEfGhIjKlMnOpQrStUvWxYz012345678"

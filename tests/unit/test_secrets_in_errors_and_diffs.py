@@ -39,15 +39,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.com
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket, make_client
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import _find_aws_credentials
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import from_response
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import format_errors
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.failures import from_response
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import _find_aws_credentials
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import format_errors
 from requests import Response
 from unit.closed_port import CLOSED
 from unit.modules.runner import Runner
 from unit.test_secrets_stay_hidden import run
-from unit.vault.fake import FakeVault, errors
+from unit.vault_api.fake import FakeVault, errors
 
 STORE = {"type": "s3", "bucket": "bkt", "region": "us-east-1", "access_key": "a", "secret_key": "b", "retries": 0}
 

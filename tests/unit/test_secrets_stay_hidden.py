@@ -16,9 +16,9 @@ from typing import Any
 import pytest
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils import module as glue
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as vault_client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import client as vault_client
 from unit import planted_secrets
-from unit.vault.fake import URL, FakeVault
+from unit.vault_api.fake import URL, FakeVault
 
 PLUGINS = Path(__file__).resolve().parents[2] / "plugins"
 # A module with an action plugin contains only documentation.

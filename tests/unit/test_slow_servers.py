@@ -18,8 +18,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net import de
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.checks import check_kms
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 
 TIMEOUT = 5
 """Long enough that no single read times out on a busy machine."""

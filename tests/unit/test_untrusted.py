@@ -31,15 +31,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import certificates, endpoints, spire, step_ca
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_client
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as vault_client
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import client as vault_client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.secrets import check_secret
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import read_cluster
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from unit.backup.world import NOW, MemoryStore
 from unit.monitoring.test_watchdog_job import make_config
-from unit.vault.fake import HEALTH, OTHER, SEAL, URL, FakeVault, node
+from unit.vault_api.fake import HEALTH, OTHER, SEAL, URL, FakeVault, node
 
 PLUGINS = Path(__file__).parents[2] / "plugins"
 INVALID = [

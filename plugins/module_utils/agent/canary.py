@@ -45,7 +45,7 @@ class Canary:
         enable_site_packages()
         from ..monitoring.canary import job as canary  # noqa: PLC0415
         from ..monitoring.canary.settings import Settings  # noqa: PLC0415
-        from ..vault.client import HVAC_IMPORT_ERROR, VaultClient  # noqa: PLC0415
+        from ..vault_api.client import HVAC_IMPORT_ERROR, VaultClient  # noqa: PLC0415
 
         if options.run and HVAC_IMPORT_ERROR is not None:
             raise ConfigError(

@@ -20,7 +20,7 @@ from ..node.agent_jobs import SECRET_ID, Job, RestoreTestJob
 from ..node.agent_units import name_raft_log_service
 from ..node.packages import install_bubblewrap
 from ..offline.sandbox import find_obstacle
-from ..vault.sites import write_site
+from ..vault_api.sites.record import write_site
 from .desired_state import CONFIG_DIRECTORY, UNITS_DIRECTORY, DesiredState, File, Host
 from .log_service import remove_log_service
 from .program import AGENT, Builder

@@ -32,8 +32,8 @@ from ..raft_log.shipper import OwnSnapshot
 from ..raft_log.status import Mailbox
 from ..snapshot.archive import SnapshotInfo
 from ..stores.options import parse_stores
-from ..vault import auth
-from ..vault.client import VaultClient
+from ..vault_api.client import VaultClient
+from ..vault_api.login import auth
 
 RECOVERY_LOCK = "/run/vault-recovery.lock"
 

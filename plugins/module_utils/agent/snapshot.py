@@ -90,7 +90,7 @@ class Snapshot:
         from ..backup.restore_schedule import check_schedule  # noqa: PLC0415
         from ..backup.settings import Settings  # noqa: PLC0415
         from ..notify import heartbeat  # noqa: PLC0415
-        from ..vault.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
+        from ..vault_api.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
 
         if HVAC_IMPORT_ERROR is not None:
             raise ConfigError(
@@ -141,8 +141,8 @@ class Snapshot:
 def _check_login(settings: Settings) -> None:
     """Unlike a backup, this also logs in on a standby. Raises ConfigError."""
     from ..node.agent_messages import LOGIN_FAILED  # noqa: PLC0415
-    from ..vault import auth  # noqa: PLC0415
-    from ..vault.login_refusals import find_token_refusal  # noqa: PLC0415
+    from ..vault_api.login import auth  # noqa: PLC0415
+    from ..vault_api.login.refusals import find_token_refusal  # noqa: PLC0415
 
     try:
         with auth.session(settings.connection, settings.vault) as client:

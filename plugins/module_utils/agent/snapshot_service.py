@@ -23,7 +23,7 @@ from ..node.agent_environment import INTERPRETER
 from ..node.agent_jobs import SnapshotJob
 from ..node.agent_messages import LOGIN_FAILED
 from ..node.agent_units import SNAPSHOT_USER, name_raft_log_service
-from ..vault.sites import STAGE_DIRECTORY
+from ..vault_api.sites.record import STAGE_DIRECTORY
 from .desired_state import DesiredState, File
 from .log_service import remove_log_service
 from .program import AGENT, Builder

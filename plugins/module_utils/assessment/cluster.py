@@ -32,14 +32,15 @@ from ..pki.endpoints import Endpoint, fetch_peer_chain
 from ..pki.vault_deadlines import read_deadlines
 from ..snapshot.archive import SnapshotReader
 from ..snapshot.passport import Passport
-from ..vault import auth, generate_root, own_objects
-from ..vault.client import VaultClient
-from ..vault.connection import Connection
-from ..vault.health import NodeHealth, read_health
-from ..vault.login_refusals import find_token_refusal
-from ..vault.products import has_namespaces
-from ..vault.route import open_socket
-from ..vault.survey import Survey
+from ..vault_api import own_objects
+from ..vault_api.client import VaultClient
+from ..vault_api.connection import Connection
+from ..vault_api.login import auth, generate_root
+from ..vault_api.login.refusals import find_token_refusal
+from ..vault_api.nodes.health import NodeHealth, read_health
+from ..vault_api.products import has_namespaces
+from ..vault_api.route import open_socket
+from ..vault_api.survey import Survey
 from .facts import UNREAD_CLUSTER, Certificate, Cluster, Login, Mount, Unknown, Voters
 from .places import PORTABLE_SEALS
 from .pods import observe_pods

@@ -9,7 +9,7 @@ import shlex
 from collections.abc import Iterator
 
 from ..base.times import format_time
-from ..vault.products import OPENBAO, RESTORE_ADVISORIES, VAULT, find_restore_fix, parse_version
+from ..vault_api.products import OPENBAO, RESTORE_ADVISORIES, VAULT, find_restore_fix, parse_version
 from .agents import check_agents
 from .estate import FAILS, SURVIVES, Estate, Finding
 from .facts import Certificate, Elector, Snapshot, Unknown

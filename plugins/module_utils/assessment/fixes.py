@@ -18,7 +18,7 @@ from ..net.kubectl import Kubectl
 from ..report.commands import format_playbooks
 from ..stores.base import TYPES
 from ..stores.identity import identify
-from ..vault.products import OPENBAO
+from ..vault_api.products import OPENBAO
 from .facts import Backups, Cluster, Lock, Regions
 from .places import PORTABLE_SEALS, Places
 

@@ -14,7 +14,7 @@ from ..base.durations import SECONDS
 from ..base.errors import ConfigError
 from ..base.times import format_utc
 from ..stores import STORES_SPEC
-from ..vault.connection import Connection
+from ..vault_api.connection import Connection
 from . import disasters
 from .cluster import observe_cluster
 from .coverage import describe_coverage

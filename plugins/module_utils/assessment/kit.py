@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from ..catalog.kit_record import KitRecord, compare, find_newest
-from ..vault.products import parse_version
+from ..vault_api.products import parse_version
 from .estate import UNKNOWN, Estate, Finding
 from .facts import Backups, Unknown
 

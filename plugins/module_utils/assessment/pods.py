@@ -14,8 +14,8 @@ from ..base.errors import KubectlError, VaultConfigError
 from ..catalog.kit_record import KitRecord
 from ..net.kubectl import Kubectl
 from ..net.kubernetes_objects import get_field
-from ..vault.pod_server import read_pod_server
-from ..vault.statefulset import SNAPSHOT_CRONJOB, open_statefulset, pin_context
+from ..vault_api.pods.server import read_pod_server
+from ..vault_api.pods.statefulset import SNAPSHOT_CRONJOB, open_statefulset, pin_context
 from .estate import FAILS, UNKNOWN, Estate, Finding, Verdict
 from .facts import MISSING, RUNNING, STOPPED, Pods, Unknown
 

@@ -14,7 +14,7 @@ from ..base.durations import parse_duration
 from ..base.errors import VaultError
 from ..base.untrusted import sanitize
 from ..snapshot.passport import describe_node
-from ..vault.health import PERMANENT_NON_VOTERS
+from ..vault_api.nodes.health import PERMANENT_NON_VOTERS
 from .facts import Elector, Follower, Unknown, Voters
 
 AUTOPILOT = "sys/storage/raft/autopilot/state"

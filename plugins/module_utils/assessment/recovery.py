@@ -11,7 +11,7 @@ from ..base.times import format_time
 from ..catalog.lineage import Identity, Relation, identify, relate
 from ..recovery.restore.requirements import Check, Source, check_seal, check_version
 from ..snapshot.passport import Passport
-from ..vault.health import NodeHealth
+from ..vault_api.nodes.health import NodeHealth
 from .agents import require_backups
 from .estate import ALL, CLOCK_TOLERANCE, FAILS, SOME, SURVIVES, UNKNOWN, Estate, Verdict, format_age
 from .facts import Backups, Cluster, NoSnapshot, Snapshot, Unknown

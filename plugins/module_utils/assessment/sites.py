@@ -15,10 +15,10 @@ from urllib.parse import urlsplit
 from ..base.errors import VaultConfigError
 from ..catalog.history import EMPTY
 from ..net.addresses import normalize_address
-from ..vault.client import VaultClient
-from ..vault.connection import Connection
-from ..vault.health import NodeHealth, read_health
-from ..vault.sites import STAGE_DIRECTORY, get_other, must_stay_stopped
+from ..vault_api.client import VaultClient
+from ..vault_api.connection import Connection
+from ..vault_api.nodes.health import NodeHealth, read_health
+from ..vault_api.sites.record import STAGE_DIRECTORY, get_other, must_stay_stopped
 from .facts import Staged, Standby, Unknown
 
 _TIMEOUT = 3

@@ -19,8 +19,8 @@ from ..base.times import parse_time
 from ..base.untrusted import MAX_ITEMS, sanitize
 from ..snapshot.manifest import DEPENDENCIES
 from ..snapshot.passport import Passport, is_root_lease_path, secret_leases
-from ..vault.audit import MARKER
-from ..vault.survey import Survey
+from ..vault_api.mounts.audit import MARKER
+from ..vault_api.survey import Survey
 
 LEASE_SAMPLE = 20
 """Number of leases per path whose expiry time is recorded. Each lease requires one request."""

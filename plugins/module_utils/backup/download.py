@@ -21,13 +21,13 @@ from ..snapshot.archive import SnapshotInfo, SnapshotReader
 from ..snapshot.manifest import Manifest, Origin, remove_stale_manifest, write_manifest
 from ..snapshot.names import format_cluster
 from ..stores.base import is_valid_name
-from ..vault.audit import read_declared_devices
-from ..vault.client import VaultClient
-from ..vault.cluster_name import read_cluster_name
-from ..vault.failures import check_raft
-from ..vault.health import read_autopilot, read_health
-from ..vault.products import detect_product, has_declarative_audit
-from ..vault.survey import Survey
+from ..vault_api.client import VaultClient
+from ..vault_api.failures import check_raft
+from ..vault_api.mounts.audit import read_declared_devices
+from ..vault_api.nodes.cluster_name import read_cluster_name
+from ..vault_api.nodes.health import read_autopilot, read_health
+from ..vault_api.products import detect_product, has_declarative_audit
+from ..vault_api.survey import Survey
 from .dependencies import read_dependencies
 
 SNAPSHOT_API = "sys/storage/raft/snapshot"

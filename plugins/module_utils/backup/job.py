@@ -37,12 +37,12 @@ from ..catalog.kit_record import check_kit, read_kit_record
 from ..catalog.lineage import Identity, Line, Relation, identify, identify_cluster, list_replaced_names, relate
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest, Origin, build_manifest
-from ..vault import auth
-from ..vault.client import BALANCER_TRIES, VaultClient
-from ..vault.connection import Connection
-from ..vault.login_refusals import explaining_denials
-from ..vault.products import replication_problem
-from ..vault.survey import Survey
+from ..vault_api.client import BALANCER_TRIES, VaultClient
+from ..vault_api.connection import Connection
+from ..vault_api.login import auth
+from ..vault_api.login.refusals import explaining_denials
+from ..vault_api.products import replication_problem
+from ..vault_api.survey import Survey
 from . import metrics, pki_metrics, server_files, take
 from .capacity import read_free_bytes
 from .dependencies import read_dependencies

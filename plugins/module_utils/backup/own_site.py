@@ -18,7 +18,7 @@ from typing import Any
 from ..base.errors import FileError, SnapshotError
 from ..catalog.copies import Copy
 from ..snapshot.manifest import Manifest
-from ..vault import sites
+from ..vault_api.sites import record as sites
 from .take import Upload
 
 COMPARED = 3

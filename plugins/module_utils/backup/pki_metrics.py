@@ -12,8 +12,8 @@ from ..base.errors import VaultPermissionError
 from ..base.files import read_regular
 from ..base.textfile import Family, render_gauges
 from ..pki.vault_deadlines import Deadlines, read_deadlines
-from ..vault.client import VaultClient
-from ..vault.survey import StrictSurvey
+from ..vault_api.client import VaultClient
+from ..vault_api.survey import StrictSurvey
 
 PREFIX = "vault_pki_"
 TIME_LIMIT = 5.0

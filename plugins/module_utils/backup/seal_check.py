@@ -18,8 +18,8 @@ from pathlib import Path
 
 from ..base.errors import CustodesError, RecoveryError, VaultApiError, VaultUnreachableError
 from ..snapshot.archive import SUMS
-from ..vault.client import VaultClient
-from ..vault.health import read_health
+from ..vault_api.client import VaultClient
+from ..vault_api.nodes.health import read_health
 from .download import SNAPSHOT_API
 from .upload import explain_refusal, verify_expected
 from .verified_upload import VerifiedUpload, before_upload, mark_unchanged

@@ -17,9 +17,9 @@ from ..catalog.escrows import locate_escrow
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.options import parse_stores
-from ..vault.approle import check_role_path
-from ..vault.connection import Connection
-from ..vault.environment import SOURCES, read_option
+from ..vault_api.connection import Connection
+from ..vault_api.environment import SOURCES, read_option
+from ..vault_api.login.approle import check_role_path
 from .retention import Retention
 from .schedule import read_rpo
 from .server_files import get_lock_days, locate_plain

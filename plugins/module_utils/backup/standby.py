@@ -16,9 +16,9 @@ from urllib.parse import urlsplit
 from ..base import textfile
 from ..base.errors import CustodesError, VaultError
 from ..base.untrusted import sanitize
-from ..vault import sites
-from ..vault.client import VaultClient
-from ..vault.connection import Connection
+from ..vault_api.client import VaultClient
+from ..vault_api.connection import Connection
+from ..vault_api.sites import record as sites
 from .own_site import read_own_record
 from .schedule import DEFAULT_RPO, read_rpo
 from .staging import list_staged, open_sources, stage_newest

@@ -40,7 +40,7 @@ from .pruning import delete_snapshots, select_expired
 from .settings import Destination
 
 MAX_QUEUED_CHUNKS = 8
-"""Queue length per destination, in chunks (CHUNK in vault/client.py). A full queue (2 MiB) keeps a destination busy."""
+"""Queue length per destination, in chunks (CHUNK of the client). A full queue (2 MiB) keeps a destination busy."""
 
 CANCEL_SECONDS = 20.0
 """Seconds to wait for a cancelled destination."""

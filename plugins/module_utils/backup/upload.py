@@ -27,13 +27,13 @@ from ..base.errors import (
 )
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import known_product, read_manifest, verify
-from ..vault.audit import SERVER_CONFIG, read_declared_devices
-from ..vault.client import VaultClient
-from ..vault.cluster import read_settled_cluster, wait_for, wait_for_peers
-from ..vault.failures import check_raft
-from ..vault.health import NodeHealth, read_health
-from ..vault.join import join_empty_nodes
-from ..vault.products import VAULT, has_declarative_audit
+from ..vault_api.client import VaultClient
+from ..vault_api.failures import check_raft
+from ..vault_api.mounts.audit import SERVER_CONFIG, read_declared_devices
+from ..vault_api.nodes.cluster import read_settled_cluster, wait_for, wait_for_peers
+from ..vault_api.nodes.health import NodeHealth, read_health
+from ..vault_api.nodes.join import join_empty_nodes
+from ..vault_api.products import VAULT, has_declarative_audit
 from .download import SNAPSHOT_API
 from .verified_upload import VerifiedUpload, before_upload, mark_unchanged
 

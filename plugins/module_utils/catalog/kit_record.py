@@ -22,7 +22,7 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.passport import describe_node, get_passport
 from ..stores import open_store
 from ..stores.base import KIT_RECORD, Store
-from ..vault.products import parse_version
+from ..vault_api.products import parse_version
 from .copies import isolate_store
 from .evidence import read_if_present
 

@@ -19,7 +19,7 @@ from ..base.untrusted import sanitize
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import UNKNOWN_TIME, cluster_in_name, format_cluster
 from ..snapshot.passport import Passport, get_passport
-from ..vault.cluster_name import is_generated
+from ..vault_api.nodes.cluster_name import is_generated
 from .copies import get_time
 
 

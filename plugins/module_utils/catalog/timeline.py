@@ -17,7 +17,7 @@ from itertools import groupby
 from typing import NamedTuple
 
 from ..base.times import CLOCK_TOLERANCE
-from ..vault.products import parse_version
+from ..vault_api.products import parse_version
 
 MAX_BACKUP_DELAY = 600
 """For a time this close after the date of a snapshot, the log of an earlier one decides what came first."""

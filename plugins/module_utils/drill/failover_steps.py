@@ -14,7 +14,7 @@ from typing import Optional
 from ..base.errors import DrillError, FileError
 from ..node.check_results import NOT_CHECKED
 from ..recovery.engine.journal import Journal
-from ..vault.sites import choose_newest
+from ..vault_api.sites.record import choose_newest
 from .part import result_from_failure
 from .procedure import Code, Step
 from .record import FAILED, PASSED

@@ -16,7 +16,7 @@ from ..base.times import normalize_time, parse_exact_time
 from ..base.user import user_name
 from ..catalog.request import LATEST
 from ..net.addresses import normalize_address
-from ..vault.addresses import spelled_as
+from ..vault_api.nodes.addresses import spelled_as
 
 Json = dict[str, Any]
 

@@ -30,8 +30,8 @@ from ..base.files import explain, read_regular
 from ..base.redaction import find_inline_secrets
 from ..base.text_files import decode_certificates, select_certificates
 from ..stores.options import parse_stores
-from ..vault.seal import PUBLIC_OPTIONS
-from ..vault.sites import GROUPS
+from ..vault_api.seal import PUBLIC_OPTIONS
+from ..vault_api.sites.record import GROUPS
 from . import secrets as kit_secrets
 from .namespace import SavedNamespace
 from .servers import SavedServers

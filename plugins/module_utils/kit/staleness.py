@@ -23,7 +23,7 @@ from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.spec import StoreSpec
-from ..vault.products import parse_version
+from ..vault_api.products import parse_version
 from .copies import SUBJECTS, Edition, list_changed
 from .store_access import PROBE
 

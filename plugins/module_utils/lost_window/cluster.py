@@ -13,11 +13,11 @@ from typing import Any, NamedTuple, Optional
 
 from ..base.errors import VaultApiError, VaultConfigError, VaultPermissionError
 from ..offline.secrets_objects import Cluster
-from ..vault.audit import MARKER
-from ..vault.client import VaultClient
-from ..vault.cluster_name import read_cluster_name
-from ..vault.health import read_health
-from ..vault.products import OPENBAO
+from ..vault_api.client import VaultClient
+from ..vault_api.mounts.audit import MARKER
+from ..vault_api.nodes.cluster_name import read_cluster_name
+from ..vault_api.nodes.health import read_health
+from ..vault_api.products import OPENBAO
 from .entries import digest, get_digest
 
 THREADS = 8

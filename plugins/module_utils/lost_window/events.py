@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
-from ..vault.audit import CANARY
+from ..vault_api.mounts.audit import CANARY
 from . import kinds
 from .cluster import RestoredCluster
 from .entries import Entry, get_digest, get_object, get_text

@@ -26,7 +26,7 @@ from ..base.untrusted import DataError, check_types
 from ..recovery.report.record import read_record
 from ..snapshot.chosen import get_moment
 from ..snapshot.manifest import Manifest, known_dependencies, taken_by
-from ..vault.client import VaultClient
+from ..vault_api.client import VaultClient
 from . import access, summary
 from .changes import Timeline, Trust, write_changes
 from .cluster import REFUSED, RestoredCluster

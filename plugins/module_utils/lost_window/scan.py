@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from ..base.text import escape_line
 from ..base.times import format_exact_time
-from ..vault.audit import CANARY, MARKER_FIELD
+from ..vault_api.mounts.audit import CANARY, MARKER_FIELD
 from . import kinds
 from .cluster import RestoredCluster
 from .entries import (

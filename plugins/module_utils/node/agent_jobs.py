@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any, TypedDict
 
-from ..vault.sites import SiteRecord
+from ..vault_api.sites.record import SiteRecord
 
 SECRET_ID = "vault-secret-id"  # noqa: S105 - the name of a credential
 SPARE_SECRET_ID = "vault-spare-secret-id"  # noqa: S105 - the name of a credential

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import PurePath
 
 from ..agent.program import AGENT
-from ..vault.sites import STAGE_DIRECTORY
+from ..vault_api.sites.record import STAGE_DIRECTORY
 
 SNAPSHOT_USER = "custodes-snapshot"
 RAFT_LOG = "custodes-raft-log"

@@ -21,7 +21,7 @@ from ..base.paths import discard_tree, make_temporary_directory, open_for_readin
 from ..base.untrusted import DataError, check_types
 from ..net import transport
 from ..net.tls import create_tls_context
-from ..vault.sites import STAGE_DIRECTORY
+from ..vault_api.sites.record import STAGE_DIRECTORY
 
 LAST_SNAPSHOT = "last.snap"
 _PARENT = "/var/tmp"  # noqa: S108 - the name of the directory in it is random

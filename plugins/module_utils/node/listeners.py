@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ..vault.configuration import Configuration, Stanza, is_true
+from ..vault_api.configuration import Configuration, Stanza, is_true
 
 
 class Listener(NamedTuple):

@@ -12,7 +12,7 @@ from typing import NamedTuple, TypedDict
 from ..base import owned_files
 from ..base.errors import RecoveryError, VaultConfigError
 from ..formats.hcl import MAX_LENGTH
-from ..vault.configuration import Configuration, parse_environment
+from ..vault_api.configuration import Configuration, parse_environment
 from .server_config import read_configuration
 from .server_identity import Identity, read_identity
 from .server_process import ServerProcess, find_server, read_main_pid

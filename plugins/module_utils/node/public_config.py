@@ -12,8 +12,8 @@ from typing import TypedDict
 
 from ..formats import hcl
 from ..formats.hcl_tokens import Scalar
-from ..vault.configuration import SEAL_KEYWORDS, Configuration
-from ..vault.seal import PUBLIC_OPTIONS, PUBLIC_VARIABLES
+from ..vault_api.configuration import SEAL_KEYWORDS, Configuration
+from ..vault_api.seal import PUBLIC_OPTIONS, PUBLIC_VARIABLES
 from .server_process import ServerProcess
 from .server_seal import PATH_OPTIONS
 from .server_texts import Keys, map_options

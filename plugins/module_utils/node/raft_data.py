@@ -27,7 +27,7 @@ from ..base.paths import set_permissions
 from ..base.untrusted import DataError
 from ..formats.bolt import read_values
 from ..net.ports import probe_ports
-from ..vault.stored_votes import CONFIGURATION, parse_configuration
+from ..vault_api.sites.stored_votes import CONFIGURATION, parse_configuration
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")
 BACKUP_PREFIX, PARTIAL_SUFFIX = "custodes-backup-", ".partial"

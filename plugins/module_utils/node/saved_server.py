@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable
 from typing import Literal, TypedDict
 
-from ..vault.configuration import list_config_paths
+from ..vault_api.configuration import list_config_paths
 
 Kind = Literal[
     "parent", "directory", "link", "large", "config", "unit", "environment", "script", "certificate", "secret",

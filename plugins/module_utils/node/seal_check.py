@@ -26,8 +26,8 @@ from ..base.paths import set_up_directory
 from ..base.redaction import Redactor, hide_in_file, list_values, mask_values
 from ..base.transient_units import RUN_TRANSIENT, explain_start_failure
 from ..base.untrusted import MAX_BYTES, load_json
-from ..vault.configuration import Configuration, list_config_paths, parse_environment
-from ..vault.seal import Seal
+from ..vault_api.configuration import Configuration, list_config_paths, parse_environment
+from ..vault_api.seal import Seal
 from .check_results import FAILED, NOT_CHECKED, PASSED
 from .checks import check_kms
 from .server_config import ServerConfig, has_key, read_own_configuration, summarize

@@ -28,8 +28,8 @@ from ..base.files import explain, read_own_json, read_regular, write_json
 from ..base.text_files import select_certificates
 from ..formats.hcl import MAX_LENGTH
 from ..formats.hcl_tokens import Scalar
-from ..vault.configuration import list_config_paths
-from ..vault.products import OPENBAO, VAULT, read_variable
+from ..vault_api.configuration import list_config_paths
+from ..vault_api.products import OPENBAO, VAULT, read_variable
 from . import public_config, server_surroundings, server_texts, system_cas
 from .large_files import CHECKSUMS, is_compiled
 from .listeners import Listener, choose_api_listener, is_loopback, list_tcp_listeners

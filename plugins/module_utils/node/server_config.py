@@ -14,9 +14,9 @@ from ..base.errors import RecoveryError, VaultConfigError
 from ..base.files import explain, read_regular
 from ..base.untrusted import check_types
 from ..formats.hcl import MAX_LENGTH
-from ..vault.configuration import Configuration, list_config_paths
-from ..vault.products import read_variable
-from ..vault.seal import Seal
+from ..vault_api.configuration import Configuration, list_config_paths
+from ..vault_api.products import read_variable
+from ..vault_api.seal import Seal
 from .server_process import ServerProcess, run_as_server
 
 _KEY_OPTIONS = {

@@ -10,8 +10,8 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from ..base.files import read_regular
-from ..vault.configuration import Configuration
-from ..vault.products import read_variable
+from ..vault_api.configuration import Configuration
+from ..vault_api.products import read_variable
 from .server_process import ServerProcess, find_data_directory
 
 _MAX_ID_BYTES = 4096

@@ -10,8 +10,8 @@ from dataclasses import replace
 from typing import Any
 
 from ..formats import hcl
-from ..vault.configuration import Configuration
-from ..vault.seal import Seal
+from ..vault_api.configuration import Configuration
+from ..vault_api.seal import Seal
 from .server_process import ServerProcess
 
 AWS_FILES = {"AWS_SHARED_CREDENTIALS_FILE": ".aws/credentials", "AWS_CONFIG_FILE": ".aws/config"}

@@ -16,7 +16,7 @@ from typing import Optional
 
 from ..formats import hcl
 from ..formats.hcl_tokens import Scalar
-from ..vault.configuration import SEAL_KEYWORDS, parse_environment
+from ..vault_api.configuration import SEAL_KEYWORDS, parse_environment
 from .saved_server import Kind
 
 Convert = Callable[[str, str], Optional[str]]

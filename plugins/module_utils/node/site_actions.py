@@ -20,8 +20,8 @@ from ..base.owned_files import Content
 from ..base.paths import make_directory
 from ..net.addresses import resolve_name
 from ..net.ports import probe_ports
-from ..vault.configuration import Configuration
-from ..vault.sites import SiteRecord, read_site, write_site
+from ..vault_api.configuration import Configuration
+from ..vault_api.sites.record import SiteRecord, read_site, write_site
 from . import export, firewall
 from .firewall import Run, require
 from .lock import lock_node

@@ -16,7 +16,7 @@ from ..base.errors import FileError, TlsError
 from ..base.owned_files import Change, Content
 from ..base.untrusted import MAX_BYTES
 from ..pki.node_names import drop_temporary, list_choices, split_certificates
-from ..vault.configuration import Configuration
+from ..vault_api.configuration import Configuration
 from .listeners import Listener, list_tcp_listeners
 from .tls_keys import create_key, create_request
 

@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 from ..base.errors import TlsError
 from ..pki.node_names import is_temporary, split_certificates
-from ..vault.products import read_variable
+from ..vault_api.products import read_variable
 from . import tls_files
 from .listeners import Listener, is_loopback, list_tcp_listeners
 from .server_config import read_configuration

@@ -18,7 +18,7 @@ from ..base.errors import FileError, VaultConfigError
 from ..base.files import explain, read_regular
 from ..base.paths import rename
 from ..formats.hcl import MAX_LENGTH
-from ..vault.configuration import Configuration, list_config_paths
+from ..vault_api.configuration import Configuration, list_config_paths
 from .saved_server import Entry, Footprint, Installation, SavedServer
 from .server_config import list_directory
 from .server_install import Run, has_checksum, require

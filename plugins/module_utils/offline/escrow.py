@@ -36,9 +36,9 @@ from ..snapshot.manifest import Manifest, Origin, check_fields, known_dependenci
 from ..snapshot.names import time_in_name
 from ..snapshot.passport import get_passport
 from ..stores.base import Store
-from ..vault.configuration import Configuration
-from ..vault.products import OPENBAO
-from ..vault.seal import Seal
+from ..vault_api.configuration import Configuration
+from ..vault_api.products import OPENBAO
+from ..vault_api.seal import Seal
 from .escrow_migration import EscrowNode, Stanza, Steps, migrate, verify_escrow
 from .network import parse_address
 from .sandbox import Sandbox, find_obstacle, list_needed_paths

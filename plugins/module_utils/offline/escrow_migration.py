@@ -30,14 +30,14 @@ from ..base.paths import discard_tree, make_directory
 from ..base.programs import find_installed
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.manifest import Manifest
-from ..vault import operator
-from ..vault.client import VaultClient
-from ..vault.connection import Connection
-from ..vault.generate_root import generate_root
-from ..vault.health import NodeHealth, read_health
-from ..vault.products import seal_type
-from ..vault.secrets import check_secret
-from ..vault.server_log import find_cause, hide_in_server_error
+from ..vault_api.client import VaultClient
+from ..vault_api.connection import Connection
+from ..vault_api.login.generate_root import generate_root
+from ..vault_api.mounts.secrets import check_secret
+from ..vault_api.nodes import operator
+from ..vault_api.nodes.health import NodeHealth, read_health
+from ..vault_api.products import seal_type
+from ..vault_api.server_log import find_cause, hide_in_server_error
 from .certificate import LOOPBACK, loopback_certificate
 from .node import EphemeralNode
 from .sandbox import Sandbox

@@ -14,7 +14,7 @@ from ..catalog.escrows import locate_escrow
 from ..catalog.request import NEWEST
 from ..snapshot.passport import get_passport
 from ..stores import open_store
-from ..vault.key_shares import parse_key_shares
+from ..vault_api.login.key_shares import parse_key_shares
 from . import escrow
 from .node import choose_binary, download_stored
 from .restore_test import Settings

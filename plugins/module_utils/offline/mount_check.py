@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 from ..base.errors import VaultPermissionError
 from ..snapshot.manifest import known_dependencies
-from ..vault.dead_mounts import format_mounts, is_dead, is_external
-from ..vault.health import read_health
-from ..vault.survey import Survey
+from ..vault_api.mounts.dead import format_mounts, is_dead, is_external
+from ..vault_api.nodes.health import read_health
+from ..vault_api.survey import Survey
 from .node import Restored
 
 _SECONDS = 300

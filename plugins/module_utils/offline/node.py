@@ -47,16 +47,17 @@ from ..snapshot.chosen import Replay
 from ..snapshot.manifest import Manifest, known_dependencies, known_product
 from ..snapshot.passport import Passport
 from ..stores.base import Store
-from ..vault import auth, operator
-from ..vault.client import VaultClient
-from ..vault.configuration import Configuration
-from ..vault.connection import Connection
-from ..vault.generate_root import generate_root
-from ..vault.health import NodeHealth, read_health
-from ..vault.key_shares import check_key_shares
-from ..vault.products import OPENBAO
-from ..vault.seal import Seal
-from ..vault.server_log import hide_in_server_error
+from ..vault_api.client import VaultClient
+from ..vault_api.configuration import Configuration
+from ..vault_api.connection import Connection
+from ..vault_api.login import auth
+from ..vault_api.login.generate_root import generate_root
+from ..vault_api.login.key_shares import check_key_shares
+from ..vault_api.nodes import operator
+from ..vault_api.nodes.health import NodeHealth, read_health
+from ..vault_api.products import OPENBAO
+from ..vault_api.seal import Seal
+from ..vault_api.server_log import hide_in_server_error
 from .audit_targets import find_failed_targets
 from .node_options import SEAL_TYPES, NodeOptions
 from .sandbox import NoSandbox, Sandbox, list_needed_paths

@@ -15,7 +15,7 @@ from ..base.errors import ConfigError
 from ..base.redaction import PRIVATE
 from ..base.secret_values import clean_secrets
 from ..snapshot.passport import Passport
-from ..vault.seal import Seal, select_sdk_variables
+from ..vault_api.seal import Seal, select_sdk_variables
 from .aws_profile import resolve_profile
 from .network import Address, parse_address
 from .workspace import get_default_directory

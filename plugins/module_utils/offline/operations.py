@@ -16,7 +16,7 @@ from ..base.redaction import PRIVATE
 from ..catalog.request import LATEST, PREVIOUS, Request
 from ..catalog.sources import find_source
 from ..stores import STORES_SPEC, open_store
-from ..vault.key_shares import parse_key_shares
+from ..vault_api.login.key_shares import parse_key_shares
 from . import escrow
 from .node_options import NODE_SPEC
 from .secrets_compare import Selection

@@ -24,8 +24,8 @@ from ..base.paths import make_directory
 from ..formats import hcl
 from ..net.ports import probe_ports
 from ..node.server_seal import AWS_FILES, PATH_OPTIONS, read_audit_config
-from ..vault.pod_server import PodServer
-from ..vault.seal import Seal, select_sdk_variables
+from ..vault_api.pods.server import PodServer
+from ..vault_api.seal import Seal, select_sdk_variables
 from .aws_profile import resolve_profile
 from .network import parse_address
 from .node_options import NodeOptions

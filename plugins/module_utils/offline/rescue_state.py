@@ -22,9 +22,9 @@ from ..recovery.restore.escrow_choice import Candidate
 from ..recovery.restore.snapshot_choice import find_snapshot, make_downloads
 from ..snapshot.keys import Keys
 from ..snapshot.passport import get_passport
-from ..vault import auth
-from ..vault.configuration import Configuration
-from ..vault.key_shares import check_key_shares, drop_repeated
+from ..vault_api.configuration import Configuration
+from ..vault_api.login import auth
+from ..vault_api.login.key_shares import check_key_shares, drop_repeated
 from .node import restored_node
 from .node_options import NodeOptions
 from .rescue_sources import FileSource, NodeSource, Source

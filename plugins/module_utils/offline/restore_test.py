@@ -46,7 +46,7 @@ from ..snapshot.manifest import known_dependencies
 from ..stores import open_store
 from ..stores.base import Store, get_restore_test_name
 from ..stores.options import parse_stores
-from ..vault.secrets import check_secret
+from ..vault_api.mounts.secrets import check_secret
 from . import secrets_compare, secrets_objects
 from .local_server import LocalServer, run_program
 from .mount_check import check_mounts

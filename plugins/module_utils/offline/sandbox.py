@@ -24,8 +24,8 @@ from ..base.errors import RestoredNodeError
 from ..base.memory_files import write_to_memory
 from ..base.paths import make_directory, open_file, open_private_directory, set_up_directory
 from ..base.text import shorten_output
-from ..vault.configuration import Configuration
-from ..vault.seal import Seal
+from ..vault_api.configuration import Configuration
+from ..vault_api.seal import Seal
 from .audit_targets import FILE, Target
 from .network import NO_NAMESPACES, Address, Network, drain, serve
 from .sandbox_copies import Copies, is_closed

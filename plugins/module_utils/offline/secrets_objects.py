@@ -17,10 +17,10 @@ from typing import Any, NamedTuple, Optional
 from ..base.errors import VaultApiError
 from ..base.times import parse_time
 from ..base.untrusted import DataError, check_types
-from ..vault.client import VaultClient
-from ..vault.fast_reads import FastReader
-from ..vault.listing import Entries, list_entries
-from ..vault.responses import invalid_response_error
+from ..vault_api.client import VaultClient
+from ..vault_api.fast_reads import FastReader
+from ..vault_api.listing import Entries, list_entries
+from ..vault_api.responses import invalid_response_error
 
 KV1, KV2, POLICY, ROLE, PKI_ROLE, ISSUER, MOUNT = "kv1", "kv2", "policy", "role", "pki_role", "issuer", "mount"
 SSH_ROLE = "ssh_role"

@@ -35,10 +35,10 @@ from ..snapshot.chosen import Replay, get_moment
 from ..snapshot.manifest import taken_by
 from ..stores import STORES_SPEC, open_store
 from ..stores.base import Store
-from ..vault.client import VaultClient
-from ..vault.cluster_name import read_cluster_name
-from ..vault.generate_root import generate_root
-from ..vault.health import read_health
+from ..vault_api.client import VaultClient
+from ..vault_api.login.generate_root import generate_root
+from ..vault_api.nodes.cluster_name import read_cluster_name
+from ..vault_api.nodes.health import read_health
 from . import secrets_compare
 from .engines.plan import KEY_KINDS, Plan
 from .engines.sides import OpenStorage

@@ -11,9 +11,9 @@ from typing import NamedTuple
 
 from ..base.errors import CaError, VaultError, VaultPermissionError
 from ..base.untrusted import DataError, check_types
-from ..vault.client import VaultClient
-from ..vault.pki_mounts import find_mounts
-from ..vault.survey import Survey
+from ..vault_api.client import VaultClient
+from ..vault_api.mounts.pki import find_mounts
+from ..vault_api.survey import Survey
 from .certificates import is_signed_by, parse_certificate
 
 _TIME_LIMIT = 600.0

@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 from typing import Any, Optional
 
 from ..base.errors import CaError, VaultPermissionError
-from ..vault.client import VaultClient
+from ..vault_api.client import VaultClient
 from .certificates import parse_certificate
 from .dependents import Dependents, find_below
 from .role_names import refuses_name

@@ -37,7 +37,7 @@ def open_authority(module: Module) -> Iterator[Any]:
     # The providers need different libraries, so only the module of the selected provider is imported.
     options = module.params
     if options["provider"] == "vault_pki":
-        from ..vault.consistency import avoid_standby_reads  # noqa: PLC0415
+        from ..vault_api.mounts.consistency import avoid_standby_reads  # noqa: PLC0415
         from .dependents import Dependents  # noqa: PLC0415
         from .vault_pki import VaultPki  # noqa: PLC0415
 

@@ -17,8 +17,8 @@ from ..base.durations import parse_duration
 from ..base.errors import VaultError
 from ..base.times import parse_time
 from ..base.untrusted import check_types, sanitize
-from ..vault.pki_mounts import find_mounts, get_tune_path
-from ..vault.survey import Survey
+from ..vault_api.mounts.pki import find_mounts, get_tune_path
+from ..vault_api.survey import Survey
 from .validity import read_crl_updates, read_expiry
 
 REFUSES, TRUNCATES, PERMITS = "err", "truncate", "permit"

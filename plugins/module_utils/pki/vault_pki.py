@@ -19,7 +19,7 @@ from typing import Any, Optional
 from ..base.durations import WHOLE_SECONDS, format_duration
 from ..base.errors import CaError, VaultApiError, VaultPermissionError
 from ..base.untrusted import DataError, check_types
-from ..vault.listing import list_entries
+from ..vault_api.listing import list_entries
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, total_lifetime
 from .limits import Limits, format_limits, read_limits, require_limits

@@ -15,11 +15,12 @@ from typing import Any, NamedTuple, Optional
 from ..base.errors import ProtectionError, VaultApiError, VaultPermissionError
 from ..base.times import parse_time
 from ..offline.node import CLIENT_ADDRESS
-from ..vault import approle, auth, pki_mounts, voters
-from ..vault.client import VaultClient
-from ..vault.listing import list_keys
-from ..vault.operator import find_missing_permissions
-from ..vault.own_objects import (
+from ..vault_api.client import VaultClient
+from ..vault_api.listing import list_keys
+from ..vault_api.login import approle, auth
+from ..vault_api.mounts import pki as pki_mounts
+from ..vault_api.nodes.operator import find_missing_permissions
+from ..vault_api.own_objects import (
     AUTH_MOUNT,
     CANARY,
     KV_MOUNT,
@@ -30,8 +31,9 @@ from ..vault.own_objects import (
     SNAPSHOT,
     get_policy_name,
 )
-from ..vault.own_objects import get_role_path as role_path
-from ..vault.survey import Survey
+from ..vault_api.own_objects import get_role_path as role_path
+from ..vault_api.sites import voters
+from ..vault_api.survey import Survey
 
 Login = dict[str, str]
 Logins = Mapping[str, Login]

@@ -19,13 +19,13 @@ from ..kit.store_access import find_exported_key
 from ..settings.declaration import Options
 from ..stores.credentials import CREDENTIALS, drop_credentials
 from ..stores.spec import StoreSpec
-from ..vault import auth
-from ..vault.client import VaultClient
-from ..vault.connection import Connection
-from ..vault.environment import read_option
-from ..vault.health import read_health
-from ..vault.own_objects import RECOVERY, SNAPSHOT
-from ..vault.products import read_variable
+from ..vault_api.client import VaultClient
+from ..vault_api.connection import Connection
+from ..vault_api.environment import read_option
+from ..vault_api.login import auth
+from ..vault_api.nodes.health import read_health
+from ..vault_api.own_objects import RECOVERY, SNAPSHOT
+from ..vault_api.products import read_variable
 from . import storage
 from .nodes import Host
 from .observation import LOGINS

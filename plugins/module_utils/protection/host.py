@@ -38,9 +38,9 @@ from ..offline.sandbox import find_obstacle
 from ..snapshot.manifest import Manifest
 from ..stores import open_store
 from ..stores.options import parse_stores
-from ..vault.configuration import Configuration, is_true, list_config_paths
-from ..vault.products import parse_version, read_variable
-from ..vault.sites import RECORD_FILE, STAGE_DIRECTORY
+from ..vault_api.configuration import Configuration, is_true, list_config_paths
+from ..vault_api.products import parse_version, read_variable
+from ..vault_api.sites.record import RECORD_FILE, STAGE_DIRECTORY
 
 RunProgram = Callable[[Sequence[str]], tuple[int, str]]
 

@@ -13,8 +13,8 @@ from ..kit.content import Content, Request
 from ..kit.former_stores import HISTORY, extend_history
 from ..settings.declaration import Kept, Options
 from ..stores.spec import StoreSpec
-from ..vault.connection import Connection
-from ..vault.own_objects import CANARY, RECOVERY
+from ..vault_api.connection import Connection
+from ..vault_api.own_objects import CANARY, RECOVERY
 from . import storage
 from .access import Logins
 from .hosts.plans import describe_seal, list_servers

@@ -13,7 +13,7 @@ from ..backup.objective import explain_refusal
 from ..base.errors import ProtectionError
 from ..settings.declaration import Options
 from ..stores.spec import StoreSpec, read_stores
-from ..vault.products import is_enterprise
+from ..vault_api.products import is_enterprise
 from .host import find_log_obstacle
 from .observation import Cluster
 from .run import Run

@@ -15,9 +15,9 @@ from urllib.parse import urlsplit
 from ..base.errors import ProtectionError, VaultConfigError
 from ..net.addresses import normalize_address
 from ..stores.spec import StoreSpec, read_stores
-from ..vault.client import VaultClient
-from ..vault.health import NodeHealth, read_health
-from ..vault.route import Route
+from ..vault_api.client import VaultClient
+from ..vault_api.nodes.health import NodeHealth, read_health
+from ..vault_api.route import Route
 from . import storage
 from .host import Facts
 from .hosts.installed import InstalledAgent

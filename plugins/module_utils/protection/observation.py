@@ -27,12 +27,12 @@ from ..node.agent_needs import FAPOLICYD_ADVICE
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.spec import StoreSpec, read_stores
-from ..vault import auth
-from ..vault.audit import list_audit_logs
-from ..vault.client import VaultClient
-from ..vault.failures import check_raft
-from ..vault.health import NodeHealth, read_health, read_peers
-from ..vault.own_objects import RECOVERY, RESTORE_TEST, SNAPSHOT
+from ..vault_api.client import VaultClient
+from ..vault_api.failures import check_raft
+from ..vault_api.login import auth
+from ..vault_api.mounts.audit import list_audit_logs
+from ..vault_api.nodes.health import NodeHealth, read_health, read_peers
+from ..vault_api.own_objects import RECOVERY, RESTORE_TEST, SNAPSHOT
 from . import access, storage
 from .host import Server
 from .nodes import find_nodes, read_members

@@ -10,9 +10,9 @@ from dataclasses import replace
 
 from ..base.errors import ProtectionError, VaultError
 from ..settings.declaration import Options
-from ..vault.client import VaultClient
-from ..vault.connection import Connection
-from ..vault.environment import CLIENT_PAIR, TRUST_VARIABLES, find_proxy_variable
+from ..vault_api.client import VaultClient
+from ..vault_api.connection import Connection
+from ..vault_api.environment import CLIENT_PAIR, TRUST_VARIABLES, find_proxy_variable
 from .nodes import Host
 
 _VARIABLE = "vault_snapshot_vault"

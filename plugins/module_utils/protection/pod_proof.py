@@ -18,9 +18,9 @@ from ..offline.host_escrow import make_escrow
 from ..offline.node_options import NodeOptions
 from ..offline.pod_loan import Loan, copy_programs, open_program_directory
 from ..stores import open_store
-from ..vault.own_objects import CANARY
-from ..vault.pod_server import read_pod_server
-from ..vault.statefulset import open_statefulset
+from ..vault_api.own_objects import CANARY
+from ..vault_api.pods.server import read_pod_server
+from ..vault_api.pods.statefulset import open_statefulset
 from . import proof
 from .host import Server
 from .proof import Verdict

@@ -16,10 +16,10 @@ from ..base.errors import ProtectionError, VaultError
 from ..offline import sandbox
 from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
-from ..vault import approle
-from ..vault.client import VaultClient
-from ..vault.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
-from ..vault.products import OPENBAO
+from ..vault_api.client import VaultClient
+from ..vault_api.login import approle
+from ..vault_api.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
+from ..vault_api.products import OPENBAO
 from . import access, log_archive, moves, own_connection, proof
 from .access import Logins
 from .former_hosts import plan_cleanup

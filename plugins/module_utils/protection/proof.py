@@ -23,8 +23,8 @@ from ..offline.node_options import NodeOptions
 from ..offline.workspace import get_default_directory, temporary_directory
 from ..stores import open_store
 from ..stores.base import EVIDENCE, MANIFEST_SUFFIX, get_restore_test_name
-from ..vault.own_objects import AUTH_MOUNT, CANARY
-from ..vault.products import OPENBAO
+from ..vault_api.own_objects import AUTH_MOUNT, CANARY
+from ..vault_api.products import OPENBAO
 from .host import Facts
 
 

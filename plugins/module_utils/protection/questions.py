@@ -14,8 +14,8 @@ from ..base.errors import CustodesError, ProtectionError
 from ..notify import heartbeat
 from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
-from ..vault.auth import find_token
-from ..vault.key_shares import parse_key_shares
+from ..vault_api.login.auth import find_token
+from ..vault_api.login.key_shares import parse_key_shares
 from .run import Run
 from .storage import choose_heartbeat_proxy
 

@@ -11,10 +11,10 @@ from dataclasses import dataclass, field
 from ..base.errors import KubectlError, ProtectionError
 from ..node.agent_jobs import ADDED_STORES
 from ..settings.parsers import to_bool
-from ..vault import approle
-from ..vault.client import VaultClient
-from ..vault.health import read_health
-from ..vault.own_objects import AUTH_MOUNT, KV_MOUNT, MARK, ROLES, get_policy_name, get_role_path
+from ..vault_api.client import VaultClient
+from ..vault_api.login import approle
+from ..vault_api.nodes.health import read_health
+from ..vault_api.own_objects import AUTH_MOUNT, KV_MOUNT, MARK, ROLES, get_policy_name, get_role_path
 from . import access
 from .nodes import Host
 from .observation import check_hosts, check_namespace

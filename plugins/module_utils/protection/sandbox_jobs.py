@@ -38,9 +38,9 @@ from ..settings.declaration import Options
 from ..snapshot.archive import verify_file
 from ..stores import open_store
 from ..stores.base import MANIFEST_SUFFIX
-from ..vault.client import VaultClient
-from ..vault.connection import Connection
-from ..vault.health import read_health
+from ..vault_api.client import VaultClient
+from ..vault_api.connection import Connection
+from ..vault_api.nodes.health import read_health
 from . import proof
 from .sandbox_host import BorrowingHost, SandboxHost
 

@@ -16,7 +16,7 @@ from ..net.kubernetes_objects import get_field, name_object
 from ..settings.declaration import Options
 from ..stores.credentials import CREDENTIALS
 from ..stores.spec import StoreSpec, read_stores
-from ..vault.statefulset import open_statefulset
+from ..vault_api.pods.statefulset import open_statefulset
 from .pods.manifest import NAME
 from .pods.release import check_rendering, choose_revision
 from .saved_agent import KIT_KEY

@@ -17,9 +17,9 @@ from ..node.listeners import is_loopback
 from ..node.saved_server import Gap, SavedServer, get_program_entry, select
 from ..pki.own_pki import find_own_pki
 from ..settings.declaration import Options
-from ..vault import auth
-from ..vault.connection import Connection
-from ..vault.health import read_health, read_peers
+from ..vault_api.connection import Connection
+from ..vault_api.login import auth
+from ..vault_api.nodes.health import read_health, read_peers
 from .access import choose_assessment_login
 
 

@@ -12,8 +12,8 @@ from typing import Any
 from ..base.errors import ProtectionError
 from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
-from ..vault.active_site import Sites
-from ..vault.sites import SiteRecord, get_other, must_stay_stopped
+from ..vault_api.sites.active import Sites
+from ..vault_api.sites.record import SiteRecord, get_other, must_stay_stopped
 from .nodes import Host
 
 

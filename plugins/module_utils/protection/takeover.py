@@ -16,9 +16,9 @@ from ..kit.store_access import VARIABLE
 from ..settings.declaration import Options
 from ..stores.credentials import CREDENTIALS, QUESTIONS, TEMPORARY_CREDENTIALS
 from ..stores.spec import StoreSpec, read_stores
-from ..vault.connection import Connection
-from ..vault.login_history import LoginHistory
-from ..vault.own_objects import RECOVERY, RESTORE_TEST
+from ..vault_api.connection import Connection
+from ..vault_api.login.history import LoginHistory
+from ..vault_api.own_objects import RECOVERY, RESTORE_TEST
 from . import log_archive
 from .access import SPARE
 from .hosts.plans import HostPlanner

@@ -14,7 +14,7 @@ from typing import Any
 
 from ..settings.declaration import Options
 from ..stores.spec import StoreSpec
-from ..vault.sites import SiteRecord
+from ..vault_api.sites.record import SiteRecord
 from .hosts.agent import HostAgent
 from .hosts.restore_test import RestoreTest
 from .pods.plan import CronJob

@@ -15,7 +15,7 @@ from typing import Any
 from ..base.text import escape_line
 from ..snapshot.names import cluster_in_name, format_cluster
 from ..stores.base import Store
-from ..vault.cluster_name import is_generated
+from ..vault_api.nodes.cluster_name import is_generated
 from .chain import Chain, Member, Proof
 from .reading import Reading
 from .segments import DISTRUST, HOUR, MARK_LENGTH, PROOF, SNAPSHOT, ArchiveError, Position, Segment, Segments

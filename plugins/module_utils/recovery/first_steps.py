@@ -16,7 +16,7 @@ from ..base.files import read_json
 from ..kit.location import MARKER, find_kit
 from ..kit.namespace import read_namespace
 from ..kit.servers import read_servers
-from ..vault.sites import GROUPS
+from ..vault_api.sites.record import GROUPS
 from .engine import discovery, opening
 from .engine.context import Context
 from .engine.run import Operation

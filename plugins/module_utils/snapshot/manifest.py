@@ -22,7 +22,7 @@ from ..base.paths import remove_file
 from ..base.times import parse_timestamp
 from ..base.untrusted import DataError, sanitize
 from ..base.user import user_name
-from ..vault.products import OPENBAO, VAULT, detect_product, reports_seal_type
+from ..vault_api.products import OPENBAO, VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file
 
 FORMAT = 1

@@ -17,7 +17,7 @@ from typing import Any, TypedDict
 
 from ..base.untrusted import MAX_ITEMS, load_json, sanitize
 from ..formats.protobuf import read_field
-from ..vault.products import OPENBAO, VAULT
+from ..vault_api.products import OPENBAO, VAULT
 from .key_check import key_check_value
 
 SCHEMA = {

@@ -129,7 +129,9 @@ def test_configuration_is_validated_without_a_run(agent: Agent) -> None:
 
 
 def test_python_without_hvac_is_reported(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(f"{cli.__name__.rpartition('.agent.')[0]}.vault.client.HVAC_IMPORT_ERROR", ImportError("hvac"))
+    monkeypatch.setattr(
+        f"{cli.__name__.rpartition('.agent.')[0]}.vault_api.client.HVAC_IMPORT_ERROR", ImportError("hvac")
+    )
     code, _out, err = agent("--once")
     assert code == 2
     assert "Install hvac, boto3 and requests for this interpreter" in err

@@ -26,8 +26,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.arch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, write_manifest
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from lab import archives
 from unit.assessment.test_assessment import BUCKET, CLUSTER, KEY, NOW, OWN_SERVER
 from unit.closed_port import CLOSED

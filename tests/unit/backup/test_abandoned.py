@@ -29,7 +29,7 @@ from unit.backup.test_job import DAY, serve
 from unit.backup.world import CLUSTER_ID
 from unit.catalog.test_copies import SHORT, prefix  # noqa: F401 - fixture
 from unit.raft_log.simulated_server import Server, delete
-from unit.vault.fake import HEALTH, URL
+from unit.vault_api.fake import HEALTH, URL
 
 SECRETS = [f"logical/kv/{number}" for number in range(20)]
 LEADER = "core/leader/1"

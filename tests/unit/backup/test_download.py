@@ -36,7 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.mani
     write_manifest,
 )
 from lab import archives
-from unit.vault.fake import OTHER, URL, FakeVault, Stream, errors, node, redact, reset, silent
+from unit.vault_api.fake import OTHER, URL, FakeVault, Stream, errors, node, redact, reset, silent
 
 VALID_ARCHIVE = archives.archive()
 NOW = datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)

@@ -40,7 +40,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.name
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import s3_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import is_valid_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.secrets import check_secret
 from botocore.exceptions import ClientError, HTTPClientError
 from unit.backup.world import LINE, NOW, MemoryStore
 from unit.catalog.test_fetch import DAY, add

@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_r
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
 from lab import archives
 from unit.backup.world import NOW, World
-from unit.vault.fake import HEALTH, OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
+from unit.vault_api.fake import HEALTH, OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
 
 API = "sys/storage/raft/snapshot"
 VALID_ARCHIVE = archives.archive()

@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.asymmetric import ed25519
 from cryptography.hazmat.primitives.serialization import Encoding
 from unit.backup.test_job import API, DAY, world  # noqa: F401 - fixture
 from unit.backup.world import NOW
-from unit.vault.fake import URL, Answer, errors
+from unit.vault_api.fake import URL, Answer, errors
 
 KEY = ed25519.Ed25519PrivateKey.generate()
 HOUR = timedelta(hours=1)

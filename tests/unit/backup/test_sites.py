@@ -22,9 +22,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 from unit.backup.test_job import VALID_ARCHIVE, serve
-from unit.vault.fake import OTHER, URL, Answer, errors, node
+from unit.vault_api.fake import OTHER, URL, Answer, errors, node
 
 
 class Estate:

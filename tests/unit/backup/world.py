@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.lineage import Identity, Line
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import StoredSnapshot
-from unit.vault.fake import URL, FakeVault
+from unit.vault_api.fake import URL, FakeVault
 
 NOW = datetime(2026, 11, 24, 2, 0, tzinfo=timezone.utc)
 CLUSTER_ID = "45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc"

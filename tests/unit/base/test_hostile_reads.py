@@ -18,9 +18,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base import f
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from unit.local_attacker import SECRET, UID, Attacker, start_attacker
-from unit.vault.fake import FakeVault
+from unit.vault_api.fake import FakeVault
 
 pytestmark = pytest.mark.slow
 

@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec i
 from lab import archives
 from unit.backup.test_job import STATE, serve
 from unit.backup.world import CLUSTER_ID, World
-from unit.vault.fake import HEALTH, URL, errors, node
+from unit.vault_api.fake import HEALTH, URL, errors, node
 
 PROD, STAGING = ("prod", "p"), ("staging", "s")
 SAME_NAME, SAME_NODES = ("prod", "s"), ("staging", "p")

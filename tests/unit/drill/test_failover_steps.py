@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step, decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
 from unit.drill.samples import NOW, running
 
 TIME = datetime.fromtimestamp(NOW, timezone.utc)

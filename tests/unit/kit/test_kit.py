@@ -37,7 +37,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content i
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.secrets import SECRETS
 from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, read_servers
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import with_token
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import with_token
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 CERTIFICATE = "-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n"

@@ -17,7 +17,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import Backend
-from unit.vault.fake import Clock
+from unit.vault_api.fake import Clock
 
 MARKER = "marker-0f6a5dd0c6bb4a5d8a2a07cbe1cf7d4e"
 LOKI = Backend("one", "loki", "https://loki.example.com:3100")

@@ -14,7 +14,7 @@ import pytest
 import yaml
 from ansible.module_utils.testing import patch_module_args
 from ansible.plugins.action import ActionBase
-from unit.vault.fake import URL
+from unit.vault_api.fake import URL
 
 PACKAGE = "ansible_collections.custodes.security_dr.plugins.modules"
 

@@ -13,9 +13,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import canaries, client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts import canaries
 from unit.modules.runner import Runner, for_vault
-from unit.vault.fake import OTHER, URL, Clock, FakeVault, down, errors, node, refused
+from unit.vault_api.fake import OTHER, URL, Clock, FakeVault, down, errors, node, refused
 
 Capture = pytest.CaptureFixture[str]
 AUTOPILOT = {"healthy": True, "failure_tolerance": 1, "leader": "n1", "voters": ["n1", "n2"], "servers": {}}

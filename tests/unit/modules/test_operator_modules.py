@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import promote
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import promote
 from unit.modules.runner import Runner, for_vault
-from unit.vault.fake import OTHER, SEAL, URL, Answer, FakeVault, RecordedRequest, errors, node, silent
-from unit.vault.shares import ROOT, SHARES, generating, sealed
+from unit.vault_api.fake import OTHER, SEAL, URL, Answer, FakeVault, RecordedRequest, errors, node, silent
+from unit.vault_api.shares import ROOT, SHARES, generating, sealed
 
 Capture = pytest.CaptureFixture[str]
 INIT = {"keys_base64": ["keyOne", "keyTwo", "keyThree"], "root_token": "hvs.root"}

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from unit.modules.runner import Runner
-from unit.vault.fake import URL, FakeVault, node
+from unit.vault_api.fake import URL, FakeVault, node
 
 
 @pytest.mark.parametrize(

@@ -8,9 +8,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import approle
 from unit.modules.runner import Runner, for_vault
-from unit.vault.fake import Answer, FakeVault, RecordedRequest
+from unit.vault_api.fake import Answer, FakeVault, RecordedRequest
 
 ROLE = "auth/approle/role/vault-snapshot"
 

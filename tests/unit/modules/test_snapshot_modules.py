@@ -14,7 +14,7 @@ from unittest.mock import patch
 import pytest
 from lab import archives
 from unit.modules.runner import Runner, for_vault
-from unit.vault.fake import URL, Answer, FakeVault, RecordedRequest, Stream, errors, node
+from unit.vault_api.fake import URL, Answer, FakeVault, RecordedRequest, Stream, errors, node
 
 Capture = pytest.CaptureFixture[str]
 API = "sys/storage/raft/snapshot"

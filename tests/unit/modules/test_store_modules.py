@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base i
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import get_options
 from lab import archives
 from unit.modules.runner import Runner, for_vault
-from unit.vault.fake import URL, Answer, FakeVault, Stream, errors, node
+from unit.vault_api.fake import URL, Answer, FakeVault, Stream, errors, node
 
 Capture = pytest.CaptureFixture[str]
 API = "sys/storage/raft/snapshot"

@@ -15,12 +15,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.reque
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.auth import find_token
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import find_token
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import _read_admin
 from lab import archives
 from unit.modules.runner import Runner, for_vault
 from unit.recovery.test_settings import read
-from unit.vault.fake import URL, errors, node
+from unit.vault_api.fake import URL, errors, node
 
 TIME = datetime(2026, 12, 29, 18, 9, tzinfo=timezone.utc)
 

@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.settings import Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sites
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 
 READ, CREDENTIAL, REVOKE = "kv/custodes-canary", "db/creds/c", "sys/leases/revoke/db/creds/c/1"
 CONFIG = {

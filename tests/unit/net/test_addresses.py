@@ -6,8 +6,8 @@
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.addresses import spelled_as
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.addresses import spelled_as
 from unit.recovery.test_settings import read
 
 NODE = "https://vault-1:8200"

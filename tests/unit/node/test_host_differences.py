@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths im
 from ansible_collections.custodes.security_dr.plugins.module_utils.node import seal_check, server_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.packages import install_bubblewrap
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import find_program
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
 from tools.checkout import ROOT
 from unit.protection.test_agent_settings import FACTS, VARIABLES, build_job, specify
 

@@ -41,7 +41,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_p
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import program
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.rewrite import NewHost, plan_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.rewrite_secrets import fill_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import (
     Configuration,
     parse_environment,
 )

@@ -10,7 +10,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node import c
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_config import read_configuration
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import ServerProcess
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import host
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
 
 
 def make_server(directory, files, *arguments):

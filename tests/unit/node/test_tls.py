@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node import t
 from ansible_collections.custodes.security_dr.plugins.module_utils.node.tls_files import Pair, TlsFiles
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import node_certificates
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.certificates import issue_temporary
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.node_certificates import read_operator_certificate
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization

@@ -19,8 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.offline impor
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.pod_loan import Loan, copy_programs
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection import sandbox_jobs
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.pod_server import read_pod_server
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import StatefulSet
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import read_pod_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import StatefulSet
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_program import install_program
 
 KUBECTL = r"""#!/bin/sh

@@ -9,8 +9,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultApiError
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof import content
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.content import ROLES, Content, compare
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 
 
 @pytest.mark.parametrize(("after", "different"), [({"ttl": b"1", "added": b"2"}, []), ({}, ["role"])])

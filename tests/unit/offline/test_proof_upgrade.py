@@ -14,8 +14,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_p
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof import access
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.local_config import LocalConfig
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.startup import Startup
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.seal import Seal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.seal import Seal
 
 SHAMIR = Seal("shamir")
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError
 from ansible_collections.custodes.security_dr.plugins.module_utils.offline import sandbox
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.seal import Seal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.seal import Seal
 from lab.restored import deny_capabilities
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="only root can create another's files")]

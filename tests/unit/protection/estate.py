@@ -40,8 +40,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.po
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.plan import CronJob, specify_for_role
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.connection import Connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest, parse_manifest
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 from tools.checkout import ROOT

@@ -32,7 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.st
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from unit.kit.test_kit import plant, read_all
 from unit.protection.test_protect_agents import plan
 

@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.ob
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.placement import Place, choose_placement
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 
 SERVER = {"is_in_container": False, "seals": {"awskms": {}}}
 FACTS = {"server": SERVER, "configs": {"restore-test": {}}, "sandbox_obstacle": "", "shared_directories": []}

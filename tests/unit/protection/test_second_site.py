@@ -11,8 +11,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.no
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL, STAGE_DIRECTORY
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import (
+    INITIAL,
+    STAGE_DIRECTORY,
+)
 from unit.protection.test_protect_agents import plan
 
 A, B = ["a1", "a2"], ["b1", "b2"]

@@ -8,7 +8,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base import p
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import journal, opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
-from unit.vault.fake import URL
+from unit.vault_api.fake import URL
 
 
 @pytest.fixture

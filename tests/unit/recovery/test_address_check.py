@@ -11,7 +11,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.comm
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.failure_steps import describe_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
-from unit.vault.fake import URL, Answer
+from unit.vault_api.fake import URL, Answer
 
 EMPTY = Answer(501, {"initialized": False})
 SEALED = Answer(503, {"initialized": True})

@@ -10,7 +10,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.requirements import (
     find_missing_stanzas,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.configuration import Configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
 
 MAIN, SECOND = 'audit "file" "main"', 'audit "file" "second"'
 

@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import RestoreRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.succession import request_backups
 from unit.recovery.test_report import make_record
-from unit.vault.fake import HEALTH, URL
+from unit.vault_api.fake import HEALTH, URL
 
 HOSTS = {URL: "one", "https://two": "two"}
 WORKS = {"has_agent": True, "problem": "", "expects_restore": True}

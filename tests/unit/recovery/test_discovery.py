@@ -11,8 +11,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import discovery, opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.operations import on_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import Route
-from unit.vault.fake import OTHER, URL, Answer
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
+from unit.vault_api.fake import OTHER, URL, Answer
 
 OWN, FOREIGN = "192.0.2.1", "192.0.2.2"
 HOSTVARS = {"vault-1": {"ansible_host": OWN}, "vault-2": {}}

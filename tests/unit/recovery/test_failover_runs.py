@@ -10,7 +10,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     describe_loss,
     result_lines,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import Route
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from unit.recovery.test_report import STEP, make_record
 from unit.recovery.two_sites import A, B, TwoSites
 

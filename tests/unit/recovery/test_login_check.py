@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.login_check import login_problems
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import auth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 
 
 @pytest.fixture(autouse=True)

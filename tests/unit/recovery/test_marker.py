@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.marker import TTL, check_marker
 from unit.modules.runner import Runner, for_vault
-from unit.vault.fake import OTHER, URL, Answer, FakeVault, errors, node
+from unit.vault_api.fake import OTHER, URL, Answer, FakeVault, errors, node
 
 LOOKUP, WRAP, PEERS = "sys/wrapping/lookup", "sys/wrapping/wrap", "sys/storage/raft/configuration"
 WRAPPED = {"wrap_info": {"token": "hvs.marker", "ttl": TTL}}

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.decide import RESTORE
 from unit.catalog.test_roll_forward import SECRETS, Cluster
 from unit.raft_log.simulated_server import delete
-from unit.vault.fake import URL
+from unit.vault_api.fake import URL
 
 OLDER = 100
 

@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import INIT_FILE, Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.observation import plan_recovery
-from unit.vault.fake import OTHER, URL, Answer, Clock, FakeVault, RecordedRequest, down, errors, node
+from unit.vault_api.fake import OTHER, URL, Answer, Clock, FakeVault, RecordedRequest, down, errors, node
 
 ROOT = "hvs.temporary-cluster"
 SNAPSHOT = {"path": "/backups/prod.snap", "taken_at": "2026-11-24T02:00:00+00:00", "state_size": 2**20}

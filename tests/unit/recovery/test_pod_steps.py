@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.comm
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Context
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import pod_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import RestoreRun
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.statefulset import StatefulSet
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import StatefulSet
 from unit.recovery.journals import make_journal
 
 

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import Postcheck
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.survey import Survey
-from unit.vault.fake import URL, FakeVault, errors
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.survey import Survey
+from unit.vault_api.fake import URL, FakeVault, errors
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.requirements import (
     FREE_SPACE_FACTOR,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from hypothesis import given
 from hypothesis import strategies as st
 

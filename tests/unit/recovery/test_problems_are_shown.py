@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
     RestoreRun,
 )
 from unit.recovery.test_report import make_record
-from unit.vault.fake import URL
+from unit.vault_api.fake import URL
 
 
 @pytest.mark.parametrize("stream", ["msg", "module_stdout", "module_stderr"])

@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quor
     REJOIN,
     plan,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from hypothesis import given
 from hypothesis import strategies as st
 

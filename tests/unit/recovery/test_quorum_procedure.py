@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quor
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.plan import Plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.progress import QuorumRun, StrayNode
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from unit.recovery.journals import finish, make_journal
 from unit.recovery.test_quorum_preflight import DATA, STATES
 

@@ -29,7 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import result_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.route import Route
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from lab.archives import write_archive
 from lab.pki import Authority
 

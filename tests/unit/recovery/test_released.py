@@ -38,7 +38,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import Restart, RestoreRun
 from unit.modules.runner import Runner
 from unit.recovery import test_quorum_preflight as quorum_nodes
-from unit.vault import fake
+from unit.vault_api import fake
 
 RELEASED = Path(__file__).parents[2] / "released"
 COMMITS = ["fec4a4d", "38bdca7f", "eaeefc41", "e99628c3"]

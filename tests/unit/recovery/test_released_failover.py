@@ -15,10 +15,10 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import _read_recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import read_site, write_site
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import read_site, write_site
 from unit.recovery.test_released import RELEASED, copy
 from unit.recovery.test_sites_plan import A, B, Sites
-from unit.vault import fake
+from unit.vault_api import fake
 
 SAMPLES = RELEASED / "06d71445"
 HOSTS = {name: Host(name, f"https://{name}:8200", site=name[0]) for name in [*A, *B]}

@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild import survey as rebuild_survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.progress import RebuildRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.replace import membership, survey
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from unit.recovery.test_rebuild import IP, SERVER, answer
 

@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     list_other_safety_snapshots,
 )
 from lab import archives
-from unit.vault.fake import URL, FakeVault, errors, node
+from unit.vault_api.fake import URL, FakeVault, errors, node
 
 CHOSEN = archives.archive()
 OTHER = archives.archive(archives.members(state=archives.encode_entry("core/old", b"x")))

@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engi
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.snapshot_choice import find_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from lab import archives
-from unit.vault.fake import URL
+from unit.vault_api.fake import URL
 
 DATED, TIME = "2026-12-01/node.snap", "2026-12-01T10:00:00Z"
 KIT, COMMON = "vault_recovery_store", "vault_store"

@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path, verify
 from lab import archives
-from unit.vault.fake import (
+from unit.vault_api.fake import (
     HEALTH,
     OTHER,
     SEAL,

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from unit.modules.runner import for_vault
 from unit.recovery.test_replaced_files import CHOSEN
-from unit.vault.fake import URL, FakeVault, errors, node
+from unit.vault_api.fake import URL, FakeVault, errors, node
 
 Capture = pytest.CaptureFixture[str]
 

@@ -43,13 +43,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.risks import find_risks
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import DEPENDENCIES
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import SCHEMA
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import HEALTH_CODES
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import HEALTH_CODES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import (
     find_cause,
     hide_credentials,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.survey import Survey
-from unit.vault.fake import FakeVault
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.survey import Survey
+from unit.vault_api.fake import FakeVault
 
 TAKEN = "2026-11-24T02:00:00Z"
 NOW = parse_time(TAKEN) + 7200

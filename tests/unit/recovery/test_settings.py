@@ -8,7 +8,7 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host
 from unit.planted_secrets import SECRET
-from unit.vault.fake import OTHER, URL
+from unit.vault_api.fake import OTHER, URL
 
 STORE = {"type": "filesystem", "path": "/backups"}
 TRANSIT = {"vault_server_seal_type": "transit", "vault_server_seal_options": {"address": "https://transit"}}

@@ -23,8 +23,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.fail
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.sites import Member
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.sites import Sites as View
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
 from unit.recovery.journals import finish, make_journal
 
 A, B = ["a1", "a2"], ["b1", "b2"]

@@ -35,7 +35,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rest
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import UNKNOWN_TIME
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import StoredSnapshot
-from unit.vault.fake import URL, errors, node
+from unit.vault_api.fake import URL, errors, node
 
 NODE = "https://vault-1.example.com:443"
 CHOSEN = {"path": "/a.snap", "sha256": "chosen", "passport": {"key_generation": "a"}, "rejected": []}

@@ -9,8 +9,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sites import INITIAL
-from unit.vault import fake
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
+from unit.vault_api import fake
 
 A, B = ["a1", "a2", "a3"], ["b1", "b2", "b3"]
 URLS = {name: f"https://{name}:8200" for name in [*A, *B]}

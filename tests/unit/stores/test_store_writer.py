@@ -37,13 +37,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base i
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
 from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_upload import is_stored
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from botocore.response import StreamingBody
 from lab import archives
 from unit.backup.test_job import serve, world  # noqa: F401 - world is a fixture
 from unit.backup.world import NOW, MemoryStore, World
 from unit.catalog.test_fetch import DAY, add
-from unit.vault.fake import URL, FakeVault, errors, node
+from unit.vault_api.fake import URL, FakeVault, errors, node
 
 
 @pytest.mark.parametrize("offset", [0, 2**20 + 5])

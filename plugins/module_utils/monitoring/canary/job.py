@@ -30,8 +30,8 @@ from ...base.times import format_now
 from ...base.untrusted import DataError
 from ...net.deadline import run_within
 from ...notify import heartbeat
-from ...vault import sites
-from ...vault.client import VaultClient
+from ...vault_api.client import VaultClient
+from ...vault_api.sites import record as sites
 from .audit import check_delivery
 from .requests import Steps
 from .settings import Settings

@@ -12,9 +12,9 @@ from typing import Any, Optional
 
 from ...base.errors import CustodesError, VaultApiError
 from ...base.untrusted import check_types
-from ...vault import auth
-from ...vault.audit import CANARY, MARKER, MARKER_FIELD
-from ...vault.client import VaultClient
+from ...vault_api.client import VaultClient
+from ...vault_api.login import auth
+from ...vault_api.mounts.audit import CANARY, MARKER, MARKER_FIELD
 from .settings import Settings
 
 _BATCH_PREFIXES = ("hvb.", "b.")

@@ -14,9 +14,9 @@ from urllib.parse import urlsplit
 from ...base.errors import ConfigError
 from ...lost_window.sources import Source, build_sources
 from ...notify import heartbeat
-from ...vault import auth
-from ...vault.audit import CANARY
-from ...vault.connection import Connection
+from ...vault_api.connection import Connection
+from ...vault_api.login import auth
+from ...vault_api.mounts.audit import CANARY
 
 LATE_RESPONSE_SECONDS = 20.0
 """Read timeout. It is longer than a step, so that the canary can still revoke a lease that arrives late."""

@@ -13,7 +13,7 @@ from ...base.untrusted import DataError, load_json
 from ...net.kubectl import Kubectl
 from ...net.kubectl_objects import list_objects
 from ...net.kubernetes_objects import Object, get_field
-from ...vault.statefulset import SERVER_CONTAINERS, SNAPSHOT_CRONJOB, list_pod_names, read_api
+from ...vault_api.pods.statefulset import SERVER_CONTAINERS, SNAPSHOT_CRONJOB, list_pod_names, read_api
 from ..prometheus.api import Target
 
 VAULT, SHIPPER, BACKUP = "vault", "fluent-bit", "vault_snapshot"

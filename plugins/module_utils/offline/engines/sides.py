@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, Optional
 
 from ...base.errors import SecretsError
 from ...base.untrusted import load_json
-from ...vault.client import VaultClient
+from ...vault_api.client import VaultClient
 from ..secrets_compare import MISSING, WRITE, Difference
 from ..secrets_objects import Cluster, Collection
 

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 from ...base.errors import VaultApiError, VaultError, VaultPermissionError
 from ...formats import hcl
-from ...vault.client import VaultClient
+from ...vault_api.client import VaultClient
 from ..secrets_objects import Cluster
 from .content import Tally, iter_namespaces
 

@@ -17,9 +17,9 @@ from ...catalog.fetch import FetchResult
 from ...node.public_config import PublicConfig
 from ...recovery.engine.settings import Settings
 from ...snapshot.passport import Passport, get_passport
-from ...vault.client import VaultClient
-from ...vault.connection import Connection
-from ...vault.login_history import LoginHistory
+from ...vault_api.client import VaultClient
+from ...vault_api.connection import Connection
+from ...vault_api.login.history import LoginHistory
 from ..node import Restored, restored_node
 from ..node_options import NodeOptions
 from ..workspace import remove_directory

@@ -15,9 +15,9 @@ from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from ...base.errors import VaultApiError, VaultError, VaultPermissionError
-from ...vault.client import VaultClient
-from ...vault.dead_mounts import Mount, is_dead
-from ...vault.survey import Survey
+from ...vault_api.client import VaultClient
+from ...vault_api.mounts.dead import Mount, is_dead
+from ...vault_api.survey import Survey
 from .. import secrets_objects as objects
 from ..secrets_compare import Selection, walk
 from ..secrets_objects import Cluster, Collection

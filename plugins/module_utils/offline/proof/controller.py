@@ -17,7 +17,7 @@ from ...catalog.fetch import FetchResult
 from ...catalog.proven import ESCROW, SHARES
 from ...catalog.request import LATEST
 from ...recovery.engine.context import Context, Terminal
-from ...vault.own_objects import CANARY
+from ...vault_api.own_objects import CANARY
 from ..node_options import NodeOptions
 from ..rescue_sources import FileSource
 from ..rescue_state import Opener, download_state

@@ -16,8 +16,8 @@ from ...formats import hcl
 from ...formats.hcl_tokens import Scalar
 from ...node.public_config import WITHHELD, PublicConfig
 from ...node.server_texts import Keys, map_options
-from ...vault.configuration import SEAL_KEYWORDS, Configuration, Stanza, is_true
-from ...vault.seal import Seal
+from ...vault_api.configuration import SEAL_KEYWORDS, Configuration, Stanza, is_true
+from ...vault_api.seal import Seal
 from ..certificate import LOOPBACK, loopback_certificate
 from ..sandbox import Sandbox
 

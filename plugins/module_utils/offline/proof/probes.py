@@ -15,8 +15,8 @@ from functools import partial
 from typing import NamedTuple
 
 from ...base.errors import VaultConfigError, VaultError
-from ...vault.client import VaultClient
-from ...vault.dead_mounts import Mount
+from ...vault_api.client import VaultClient
+from ...vault_api.mounts.dead import Mount
 from ..secrets_objects import Cluster
 
 TRANSIT, PKI, LOGINS = "transit keys that decrypt", "issuers that sign", "tokens and logins that work"

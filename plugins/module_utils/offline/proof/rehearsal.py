@@ -18,9 +18,9 @@ from ...snapshot.combination import combine
 from ...snapshot.key_check import shares_match
 from ...snapshot.keys import Keys
 from ...stores import open_store
-from ...vault.client import VaultClient
-from ...vault.generate_root import generate_root
-from ...vault.secrets import check_secret
+from ...vault_api.client import VaultClient
+from ...vault_api.login.generate_root import generate_root
+from ...vault_api.mounts.secrets import check_secret
 from ..mount_check import check_mounts
 from ..node import Restored
 from ..node_options import SEAL_TYPES

@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from itertools import combinations
 from typing import NamedTuple
 
-from ...vault.key_shares import describe_invalid, drop_repeated
+from ...vault_api.login.key_shares import describe_invalid, drop_repeated
 from .checks import FAILED, NOT_TESTED, PROVEN, Check
 
 Accepts = Callable[[Sequence[str]], bool]

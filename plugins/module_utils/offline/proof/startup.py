@@ -13,9 +13,9 @@ from typing import NamedTuple
 from ...base.errors import CustodesError, NodeStartError
 from ...base.files import new_file
 from ...node.public_config import PublicConfig
-from ...vault.configuration import Configuration
-from ...vault.seal import Seal
-from ...vault.server_log import hide_in_server_error
+from ...vault_api.configuration import Configuration
+from ...vault_api.seal import Seal
+from ...vault_api.server_log import hide_in_server_error
 from ..node import EphemeralNode, find_program
 from ..sandbox import Sandbox, list_needed_paths
 from ..workspace import remove_directory

@@ -13,10 +13,10 @@ from ...backup.download import SNAPSHOT_API
 from ...base.errors import CustodesError, NodeStartError, VaultConfigError, VaultError
 from ...base.files import new_file
 from ...snapshot.archive import verify_file
-from ...vault.client import VaultClient
-from ...vault.dead_mounts import Mount, format_mounts, is_external
-from ...vault.generate_root import generate_root
-from ...vault.health import read_health
+from ...vault_api.client import VaultClient
+from ...vault_api.login.generate_root import generate_root
+from ...vault_api.mounts.dead import Mount, format_mounts, is_external
+from ...vault_api.nodes.health import read_health
 from ..node import Restored, choose_binary
 from ..secrets_objects import Cluster
 from . import probes

@@ -19,7 +19,7 @@ from ...node.agent_needs import check_credential_support
 from ...settings.declaration import Basis, Options
 from ...stores.credentials import CREDENTIALS
 from ...stores.spec import StoreSpec
-from ...vault.own_objects import AUTH_MOUNT, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
+from ...vault_api.own_objects import AUTH_MOUNT, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
 from .. import storage
 from ..access import Login
 from ..host import find_log_obstacle

@@ -13,7 +13,7 @@ from ...backup.objective import Deployed, Objective
 from ...node.agent_jobs import SECRET_ID
 from ...settings.declaration import Basis, Kept, Options, Settings
 from ...stores.spec import StoreSpec, read_stores
-from ...vault.own_objects import AUTH_MOUNT, CANARY, RECOVERY, get_role_path
+from ...vault_api.own_objects import AUTH_MOUNT, CANARY, RECOVERY, get_role_path
 from ..host import UNIT_OPTIONS, Facts
 from ..merge import Installed
 from ..settings import HostSettings, RestoreTestSettings

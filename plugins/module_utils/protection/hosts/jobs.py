@@ -14,7 +14,7 @@ from ...agent.service_files import find_paths
 from ...node.agent_jobs import SECRET_ID, RestoreTestJob, SnapshotJob
 from ...node.agent_units import RestoreTestUnits, SnapshotUnits
 from ...settings.declaration import Options
-from ...vault.snapshot_access import Access
+from ...vault_api.login.snapshot_access import Access
 from ..host import Facts
 from ..settings import STATE_DIRECTORY, RestoreTestSettings
 from .agent import HostAgent

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ...base.errors import ProtectionError, VaultError
-from ...vault import approle, auth
-from ...vault.connection import Connection
-from ...vault.snapshot_access import Access, Grant, grant, retire_others
+from ...vault_api.connection import Connection
+from ...vault_api.login import approle, auth
+from ...vault_api.login.snapshot_access import Access, Grant, grant, retire_others
 
 
 class AgentLogin:

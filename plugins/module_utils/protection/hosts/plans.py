@@ -11,10 +11,10 @@ from typing import cast
 
 from ...settings.declaration import Basis, Options
 from ...stores.spec import StoreSpec
-from ...vault.configuration import Configuration
-from ...vault.own_objects import AUTH_MOUNT, RESTORE_TEST
-from ...vault.seal import METADATA_SERVICE
-from ...vault.sites import SiteRecord
+from ...vault_api.configuration import Configuration
+from ...vault_api.own_objects import AUTH_MOUNT, RESTORE_TEST
+from ...vault_api.seal import METADATA_SERVICE
+from ...vault_api.sites.record import SiteRecord
 from .. import access
 from ..nodes import Host
 from ..observation import Cluster

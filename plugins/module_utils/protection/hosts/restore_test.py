@@ -12,7 +12,7 @@ from typing import Any
 from ...base.errors import ConfigError
 from ...settings.declaration import Basis, Options, Variables
 from ...stores.spec import StoreSpec, read_stores
-from ...vault.own_objects import AUTH_MOUNT, CANARY
+from ...vault_api.own_objects import AUTH_MOUNT, CANARY
 from .. import storage
 from ..access import Login
 from ..settings import RestoreTestSettings

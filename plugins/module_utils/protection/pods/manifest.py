@@ -19,7 +19,7 @@ from ...base.untrusted import load_json
 from ...net.kubernetes_objects import get_field
 from ...settings.declaration import Basis, Options
 from ...stores.spec import read_stores
-from ...vault.statefulset import SNAPSHOT_CRONJOB
+from ...vault_api.pods.statefulset import SNAPSHOT_CRONJOB
 from ..settings import PodSettings, get_ca_directory
 
 Object = Mapping[str, Any]

@@ -20,8 +20,8 @@ from ...node.agent_jobs import SECRET_ID
 from ...report.model import Fix
 from ...settings.declaration import Basis, Options, Variables
 from ...stores.spec import StoreSpec
-from ...vault.connection import Connection
-from ...vault.own_objects import RECOVERY, get_role_path
+from ...vault_api.connection import Connection
+from ...vault_api.own_objects import RECOVERY, get_role_path
 from ..access import Login
 from ..settings import PodSettings
 from ..storage import Attachments

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ...base.errors import Code, RecoveryError
-from ...vault.shared_addresses import inspect_addresses
+from ...vault_api.nodes.shared_addresses import inspect_addresses
 from ..engine.context import Context
 
 

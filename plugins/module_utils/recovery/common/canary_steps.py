@@ -10,7 +10,7 @@ from typing import Any
 
 from ...base.errors import Code, CustodesError, RecoveryError, VaultAuthError
 from ...snapshot.chosen import ChosenSnapshot
-from ...vault.canaries import Reads, read_secrets
+from ...vault_api.mounts.canaries import Reads, read_secrets
 from ..engine.context import Context
 from ..engine.facts import PostcheckResult
 from ..engine.stored import Stored

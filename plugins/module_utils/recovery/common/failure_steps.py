@@ -10,8 +10,8 @@ from contextlib import suppress
 from typing import Any
 
 from ...base.errors import Code, CustodesError, RecoveryError, VaultError
-from ...vault.cluster import read_cluster, wait_for
-from ...vault.server_log import search_log
+from ...vault_api.nodes.cluster import read_cluster, wait_for
+from ...vault_api.server_log import search_log
 from ..engine import pod_locks
 from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes

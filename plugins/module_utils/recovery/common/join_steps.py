@@ -12,8 +12,8 @@ from itertools import count
 
 from ...base.errors import RecoveryError, VaultUnreachableError
 from ...snapshot.manifest import known_dependencies
-from ...vault.cluster import wait_for
-from ...vault.join import choose_join_pause, join_and_unseal, join_empty_nodes
+from ...vault_api.nodes.cluster import wait_for
+from ...vault_api.nodes.join import choose_join_pause, join_and_unseal, join_empty_nodes
 from ..engine.context import Context
 
 OnHang = Callable[[str, VaultUnreachableError], None]

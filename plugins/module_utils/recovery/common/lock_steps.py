@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...base.errors import CustodesError
-from ...vault.statefulset import make_kubectl
+from ...vault_api.pods.statefulset import make_kubectl
 from ..engine import cluster_lock, pod_locks
 from ..engine.context import Context
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...base.errors import VaultConfigError
-from ...vault.auth import METHODS, check_offline
+from ...vault_api.login.auth import METHODS, check_offline
 
 
 def login_problems(method: str, options: Mapping[str, Any]) -> list[str]:

@@ -16,8 +16,8 @@ from ...catalog.passed_over import list_left_behind
 from ...catalog.roll_forward import ACCEPT_VARIABLE
 from ...report.commands import format_playbook
 from ...snapshot.chosen import PassedOver
-from ...vault.cluster import read_cluster
-from ...vault.cluster_name import choose_name
+from ...vault_api.nodes.cluster import read_cluster
+from ...vault_api.nodes.cluster_name import choose_name
 from ..engine.context import Context
 from ..engine.settings import Settings
 

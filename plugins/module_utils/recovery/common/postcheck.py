@@ -15,16 +15,16 @@ from ...base.times import parse_time
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import known_dependencies
 from ...snapshot.passport import get_passport, is_root_lease_path, secret_leases
-from ...vault.client import VaultClient
-from ...vault.cluster import read_cluster
-from ...vault.cluster_name import list_stale_names
-from ...vault.consistency import avoid_standby_reads
-from ...vault.dead_mounts import is_dead
-from ...vault.health import read_health
-from ...vault.operator import format_errors
-from ...vault.products import OPENBAO
-from ...vault.server_log import hide_credentials
-from ...vault.survey import Survey
+from ...vault_api.client import VaultClient
+from ...vault_api.mounts.consistency import avoid_standby_reads
+from ...vault_api.mounts.dead import is_dead
+from ...vault_api.nodes.cluster import read_cluster
+from ...vault_api.nodes.cluster_name import list_stale_names
+from ...vault_api.nodes.health import read_health
+from ...vault_api.nodes.operator import format_errors
+from ...vault_api.products import OPENBAO
+from ...vault_api.server_log import hide_credentials
+from ...vault_api.survey import Survey
 
 MAX_LEASE_LOOKUPS = 100
 """Maximum number of leases per path to check for expiry. Each lease needs one request."""

@@ -6,9 +6,9 @@
 from __future__ import annotations
 
 from ...base.errors import VaultError
-from ...vault.cluster import wait_for
-from ...vault.health import Autopilot
-from ...vault.operator import promote
+from ...vault_api.nodes.cluster import wait_for
+from ...vault_api.nodes.health import Autopilot
+from ...vault_api.nodes.operator import promote
 from ..engine.context import Context
 from ..report.record import REDUNDANCY_STEP
 

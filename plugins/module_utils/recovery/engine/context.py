@@ -23,12 +23,12 @@ from ...base.text import escape_message, escape_result
 from ...report.terminal import Line
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest
-from ...vault.client import VaultClient
-from ...vault.connection import Connection
-from ...vault.generate_root import generate_root
-from ...vault.login_history import LoginHistory
-from ...vault.operator import revoke
-from ...vault.statefulset import StatefulSet, open_statefulset
+from ...vault_api.client import VaultClient
+from ...vault_api.connection import Connection
+from ...vault_api.login.generate_root import generate_root
+from ...vault_api.login.history import LoginHistory
+from ...vault_api.nodes.operator import revoke
+from ...vault_api.pods.statefulset import StatefulSet, open_statefulset
 from . import manifest_defaults
 from .facts import State
 from .inventory import Inventory

@@ -21,10 +21,10 @@ from urllib.parse import urlsplit
 from ...base.errors import RecoveryError, VaultConfigError
 from ...net.addresses import has_credentials, normalize_address, resolve_name
 from ...node.listeners import is_loopback
-from ...vault.client import VaultClient
-from ...vault.connection import Connection
-from ...vault.health import read_health
-from ...vault.route import Route
+from ...vault_api.client import VaultClient
+from ...vault_api.connection import Connection
+from ...vault_api.nodes.health import read_health
+from ...vault_api.route import Route
 from .context import make_connection
 from .journal import Journal
 from .operations import get_host

@@ -9,7 +9,7 @@ import re
 from dataclasses import replace
 
 from ...snapshot.manifest import Manifest, known_dependencies
-from ...vault.own_objects import AUTH_MOUNT, CANARY, KV_MOUNT
+from ...vault_api.own_objects import AUTH_MOUNT, CANARY, KV_MOUNT
 from .settings import Settings
 
 _ROLE = re.compile(r"auth/(?P<mount>[\w.-]+(?:/[\w.-]+)*?)/role/[^/]+")

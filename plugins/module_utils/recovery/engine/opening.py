@@ -17,10 +17,10 @@ from ...base import playbook_lock, runner
 from ...base.errors import RecoveryError
 from ...base.service_paths import make_work_directory
 from ...catalog.sources import settle_namesake
-from ...vault.addresses import spelled_as
-from ...vault.route import Route
-from ...vault.sites import PLAYBOOKS
-from ...vault.statefulset import open_statefulset
+from ...vault_api.nodes.addresses import spelled_as
+from ...vault_api.pods.statefulset import open_statefulset
+from ...vault_api.route import Route
+from ...vault_api.sites.record import PLAYBOOKS
 from .context import Context, Terminal
 from .journal import Journal
 from .run import Run

@@ -16,7 +16,7 @@ from ...base.errors import KubectlError
 from ...base.untrusted import DataError, load_json
 from ...net.kubectl import Kubectl
 from ...node.checks import MAX_AUDIT_DEVICES, STREAMS
-from ...vault.statefulset import StatefulSet
+from ...vault_api.pods.statefulset import StatefulSet
 
 _SUFFIX, _HOLDER = "-recovery", "security-dr.custodes/recovery"
 _LEASE = {"metadata": {"annotations": {str: str}}, "spec": {"holderIdentity": str}}

@@ -19,7 +19,7 @@ from ...catalog.escrows import locate_escrow
 from ...catalog.request import LATEST, Request
 from ...catalog.sources import read_request
 from ...net.addresses import has_credentials, normalize_address
-from ...vault.key_shares import describe_invalid, drop_repeated, find_key_shares
+from ...vault_api.login.key_shares import describe_invalid, drop_repeated, find_key_shares
 
 AUTH_OPTIONS = (
     *("auth_method", "mount_point", "token", "token_path", "token_file", "role_id", "secret_id", "username"),

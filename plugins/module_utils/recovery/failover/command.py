@@ -14,7 +14,7 @@ from contextlib import suppress
 
 from ...base.redaction import Redactor
 from ...base.text import shorten_output
-from ...vault.server_log import hide_credentials
+from ...vault_api.server_log import hide_credentials
 
 TIMEOUT = 300.0
 _POLL_SECONDS = 0.2

@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import datetime, timezone
 
 from ...base.errors import RecoveryError
-from ...vault.cluster import read_cluster, wait_for
+from ...vault_api.nodes.cluster import read_cluster, wait_for
 from ..engine.context import Context
 from ..engine.operations import find_backups
 from ..engine.run import Operation

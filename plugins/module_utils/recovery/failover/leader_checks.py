@@ -11,12 +11,12 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from ...backup.download import SNAPSHOT_API
 from ...base import activity
 from ...base.errors import RecoveryError, VaultPermissionError
-from ...vault import voters
-from ...vault.canaries import read_secrets
-from ...vault.client import VaultClient
-from ...vault.cluster import read_cluster
-from ...vault.health import Autopilot, read_autopilot, read_health
-from ...vault.operator import find_missing_permissions
+from ...vault_api.client import VaultClient
+from ...vault_api.mounts.canaries import read_secrets
+from ...vault_api.nodes.cluster import read_cluster
+from ...vault_api.nodes.health import Autopilot, read_autopilot, read_health
+from ...vault_api.nodes.operator import find_missing_permissions
+from ...vault_api.sites import voters
 from ..engine.context import Context
 from .progress import get_leader_url, get_node_ids, get_plan, get_progress, get_urls
 

@@ -10,9 +10,9 @@ from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from ...vault.client import VaultClient
-from ...vault.health import read_health
-from ...vault.route import Route
+from ...vault_api.client import VaultClient
+from ...vault_api.nodes.health import read_health
+from ...vault_api.route import Route
 from ..engine.context import Context
 from ..engine.settings import Host
 from .progress import get_facts, get_progress

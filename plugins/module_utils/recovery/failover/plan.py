@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ...base.errors import RecoveryError
-from ...vault.health import Seal
-from ...vault.site_copies import recommend_copy
-from ...vault.sites import SiteRecord
+from ...vault_api.nodes.health import Seal
+from ...vault_api.sites.copies import recommend_copy
+from ...vault_api.sites.record import SiteRecord
 from ..engine.stored import Stored
 from .cases import AlreadyActive, Case, RestoreStaged, choose_case
 from .refusals import find_problems

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from ...report.model import Fact
-from ...vault.sites import get_other
+from ...vault_api.sites.record import get_other
 from .cases import AlreadyActive, RestoreStaged, promotes_copy, takes_last_snapshot
 from .plan import SitePlan
 from .sites import name_site

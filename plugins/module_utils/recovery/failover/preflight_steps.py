@@ -13,9 +13,9 @@ from ...base.paths import make_directory
 from ...catalog.request import Kind
 from ...node.check_results import PASSED
 from ...report.model import Fact
-from ...vault import voters
-from ...vault.health import read_autopilot
-from ...vault.products import OPENBAO, VAULT
+from ...vault_api.nodes.health import read_autopilot
+from ...vault_api.products import OPENBAO, VAULT
+from ...vault_api.sites import voters
 from ..common import lock_steps, one_plan
 from ..common.login_check import login_problems
 from ..engine.context import Context

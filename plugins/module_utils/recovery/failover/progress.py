@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from ...vault.sites import SiteRecord
+from ...vault_api.sites.record import SiteRecord
 from ..engine.context import Context
 from ..engine.facts import Failover
 from ..engine.stored import Stored

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from ...node.check_results import FAILED
-from ...vault.sites import GROUPS
+from ...vault_api.sites.record import GROUPS
 from .cases import AlreadyActive, Case, HandOver, RestoreStaged, promotes_copy
 from .sites import Member, Sites, list_names, name_site
 

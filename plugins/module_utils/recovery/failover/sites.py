@@ -22,10 +22,10 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from ...vault.health import NodeHealth
-from ...vault.products import OPENBAO
-from ...vault.site_copies import list_indexes
-from ...vault.sites import SiteRecord, choose_newest, get_other
+from ...vault_api.nodes.health import NodeHealth
+from ...vault_api.products import OPENBAO
+from ...vault_api.sites.copies import list_indexes
+from ...vault_api.sites.record import SiteRecord, choose_newest, get_other
 from ..engine.facts import Failover
 
 

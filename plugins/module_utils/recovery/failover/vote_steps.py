@@ -8,9 +8,9 @@ from __future__ import annotations
 from typing import Any
 
 from ...base.errors import RecoveryError
-from ...vault import voters
-from ...vault.cluster import wait_for
-from ...vault.health import NodeHealth
+from ...vault_api.nodes.cluster import wait_for
+from ...vault_api.nodes.health import NodeHealth
+from ...vault_api.sites import voters
 from ..common.join_steps import join_nodes, unseal_members
 from ..engine.context import Context
 from ..engine.facts import Failover

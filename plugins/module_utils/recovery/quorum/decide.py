@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ...base.errors import CustodesError
-from ...vault.products import VAULT
+from ...vault_api.products import VAULT
 from ..common.failure_steps import FailureStep, decide_after_failure, describe_failure
 from ..common.prompts import lacks_key_shares
 from ..engine.context import Context

@@ -12,7 +12,7 @@ from ipaddress import ip_address
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ...vault.health import NodeState
+from ...vault_api.nodes.health import NodeState
 
 
 @dataclass(frozen=True)

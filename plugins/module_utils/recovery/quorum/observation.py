@@ -10,12 +10,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ...base.errors import QuorumError
-from ...vault.client import VaultClient
-from ...vault.cluster import read_cluster
-from ...vault.failures import check_raft
-from ...vault.generate_root import refusal_reason
-from ...vault.health import NodeState
-from ...vault.products import common_product, name_product
+from ...vault_api.client import VaultClient
+from ...vault_api.failures import check_raft
+from ...vault_api.login.generate_root import refusal_reason
+from ...vault_api.nodes.cluster import read_cluster
+from ...vault_api.nodes.health import NodeState
+from ...vault_api.products import common_product, name_product
 from .nodes import Node
 from .plan import NOTHING, Plan, plan
 

@@ -20,7 +20,7 @@ from ...base.errors import KubectlError, QuorumError
 from ...base.untrusted import DataError
 from ...net.kubernetes_objects import get_field
 from ...node.raft_data import BACKUP_PREFIX, DATABASE, PARTIAL_SUFFIX, PEERS, find_peers
-from ...vault.statefulset import StatefulSet
+from ...vault_api.pods.statefulset import StatefulSet
 
 COPY_TIMEOUT = 900.0
 """Seconds to read or to copy a database."""

@@ -11,7 +11,7 @@ from typing import Any
 
 from ...base.errors import CustodesError, QuorumError
 from ...report.model import Fact
-from ...vault.client import VaultClient
+from ...vault_api.client import VaultClient
 from ..common import lock_steps, one_plan
 from ..common.address_check import check_addresses
 from ..common.login_check import login_problems

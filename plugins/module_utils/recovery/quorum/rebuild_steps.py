@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from ...base.errors import QuorumError, VaultMissedRestoreError
-from ...vault.cluster import wait_for
+from ...vault_api.nodes.cluster import wait_for
 from ..common.join_steps import join_nodes, unseal_members
 from ..engine.context import Context
 from ..engine.operations import get_host, list_problems, on_hosts

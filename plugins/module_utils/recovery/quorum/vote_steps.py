@@ -9,7 +9,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...base.errors import CustodesError
-from ...vault import auth, operator
+from ...vault_api.login import auth
+from ...vault_api.nodes import operator
 from ..common.redundancy_steps import await_voters, record_redundancy
 from ..engine.context import Context
 from ..engine.settings import PROMOTER

@@ -9,7 +9,7 @@ from ...base.errors import RecoveryError, VaultError
 from ...base.paths import remove_file
 from ...node.saved_server import select
 from ...stores.spec import read_stores
-from ...vault.cluster import wait_for
+from ...vault_api.nodes.cluster import wait_for
 from ..common import lock_steps
 from ..engine.context import Context
 from ..engine.operations import get_host, list_problems, on_hosts

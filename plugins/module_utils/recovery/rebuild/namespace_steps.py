@@ -20,8 +20,8 @@ from ...net import helm
 from ...net.kubectl import Kubectl
 from ...net.kubernetes_objects import get_field, get_phase
 from ...snapshot.passport import get_passport
-from ...vault.cluster import wait_for
-from ...vault.statefulset import make_kubectl, pin_context
+from ...vault_api.nodes.cluster import wait_for
+from ...vault_api.pods.statefulset import make_kubectl, pin_context
 from ..common.one_plan import label
 from ..engine.context import Context
 from ..engine.settings import Settings

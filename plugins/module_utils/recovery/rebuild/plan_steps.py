@@ -16,7 +16,7 @@ from ...node.origin_query import query_nodes
 from ...node.saved_server import Entry, select
 from ...report.model import Fact
 from ...snapshot.passport import get_passport
-from ...vault.route import open_socket
+from ...vault_api.route import open_socket
 from ..common import one_plan
 from ..common.prompts import lacks_key_shares
 from ..engine.context import Context

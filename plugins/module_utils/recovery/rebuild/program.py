@@ -14,7 +14,7 @@ from ...base.files import explain
 from ...base.streams import open_large
 from ...node.large_files import identify
 from ...node.saved_server import Entry, SavedServer, get_program_entry, select
-from ...vault.products import parse_version
+from ...vault_api.products import parse_version
 from .rewrite import HostPlan
 
 

@@ -16,7 +16,7 @@ from ...formats import hcl
 from ...node import server_texts
 from ...node.listeners import choose_api_listener, is_loopback, list_tcp_listeners
 from ...node.saved_server import PLACEHOLDER, Kind, SavedServer, select
-from ...vault.products import OPENBAO, variable_names
+from ...vault_api.products import OPENBAO, variable_names
 from .rewrite_boot import add_boot_rules
 from .rewrite_config import WILDCARDS, Identity, is_omitted, read_config, rewrite_config
 from .rewrite_todo import iter_todo

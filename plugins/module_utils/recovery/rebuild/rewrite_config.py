@@ -12,7 +12,7 @@ from ...formats import hcl
 from ...node.listeners import Listener, is_loopback, list_tcp_listeners
 from ...node.saved_server import SavedServer, select
 from ...node.server_texts import CLUSTER_STANZAS, format_config, is_seal_stanza
-from ...vault.configuration import Configuration
+from ...vault_api.configuration import Configuration
 
 _ADDRESSES = ("api_addr", "cluster_addr", "redirect_addr", "advertise_addr")
 _MEMBERSHIP = (*_ADDRESSES, "node_id", "retry_join", "retry_join_as_non_voter", "non_voter")

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from ...node import server_texts
 from ...node.listeners import is_loopback
 from ...node.saved_server import SavedServer
-from ...vault.products import read_variable
+from ...vault_api.products import read_variable
 from .rewrite_config import read_config
 
 

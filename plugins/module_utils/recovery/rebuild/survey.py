@@ -20,7 +20,7 @@ from ...node.saved_server import SavedServer, describe_footprint
 from ...pki.chain import matches_host
 from ...pki.node_certificates import read_leaf
 from ...pki.node_names import is_address
-from ...vault.route import Route
+from ...vault_api.route import Route
 from ..engine.journal import Journal
 from ..engine.operations import get_host, list_problems
 from ..engine.run import Operation

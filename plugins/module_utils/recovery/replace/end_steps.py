@@ -9,8 +9,8 @@ from ...base.errors import RecoveryError
 from ...report.commands import format_playbook
 from ...report.model import Fact, Fix, Level, Outcome, Verdict
 from ...report.terminal import render_outcome
-from ...vault.health import read_health, read_peers
-from ...vault.products import parse_version
+from ...vault_api.nodes.health import read_health, read_peers
+from ...vault_api.products import parse_version
 from ..common.failure_steps import get_failure
 from ..engine.context import Context
 from ..rebuild.progress import RebuildRun

@@ -17,7 +17,7 @@ import secrets
 from ...base.errors import RecoveryError, VaultError
 from ...formats.protobuf import read_field
 from ...snapshot.key_check import decrypt_with_shares
-from ...vault.client import VaultClient
+from ...vault_api.client import VaultClient
 from ..engine.context import Context
 from ..restore.preflight_steps import count_key_shares
 from .membership import find_leader

@@ -11,11 +11,11 @@ from contextlib import contextmanager
 
 from ...base import activity
 from ...base.errors import Code, RecoveryError, VaultApiError, VaultError, VaultUnreachableError
-from ...vault.audit import list_audit_logs
-from ...vault.client import VaultClient
-from ...vault.cluster import read_cluster, wait_for
-from ...vault.health import AutopilotServer, read_autopilot, read_health, read_peers
-from ...vault.join import join_empty_nodes
+from ...vault_api.client import VaultClient
+from ...vault_api.mounts.audit import list_audit_logs
+from ...vault_api.nodes.cluster import read_cluster, wait_for
+from ...vault_api.nodes.health import AutopilotServer, read_autopilot, read_health, read_peers
+from ...vault_api.nodes.join import join_empty_nodes
 from ..common.join_steps import unseal_node
 from ..engine.context import Context
 from ..rebuild.progress import RebuildRun

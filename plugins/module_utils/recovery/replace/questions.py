@@ -10,7 +10,7 @@ import os
 from ...base.errors import RecoveryError
 from ...node.blank_host import HostState
 from ...pki.own_pki import list_sign_paths
-from ...vault.auth import find_token
+from ...vault_api.login.auth import find_token
 from ..engine.context import Context
 from ..engine.run import Question
 from ..rebuild import questions

@@ -15,7 +15,7 @@ from ...base.renamed import STEP_DETAILS, with_earlier_keys
 from ...base.user import user_name
 from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.manifest import known_product
-from ...vault.products import VAULT, name_product
+from ...vault_api.products import VAULT, name_product
 from ..engine.facts import PostcheckResult
 from ..engine.journal import Journal
 from .record import CHOICE_STEP, RECORD_FORMAT, RECOVERED, SAFETY_STEP, RecoveryRecord, Step

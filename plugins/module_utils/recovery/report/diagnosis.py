@@ -13,7 +13,7 @@ from ...base.times import format_time, parse_time
 from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.manifest import known_dependencies
 from ...snapshot.passport import get_passport
-from ...vault.server_log import ADVICE
+from ...vault_api.server_log import ADVICE
 from .summary import RUNBOOK
 
 POSSIBLE_CAUSES = (

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...vault.cluster_name import choose_name
-from ...vault.health import NodeState
+from ...vault_api.nodes.cluster_name import choose_name
+from ...vault_api.nodes.health import NodeState
 from .action import Cluster, Confirmation, PreviousRun, TemporaryKeys
 from .plan_inputs import PlanInputs
 
@@ -60,7 +60,7 @@ def assess_confirmation(inputs: PlanInputs) -> Confirmation:
 def get_cluster_name(inputs: PlanInputs) -> str:
     """Return the name that confirms the replacement of the cluster."""
     names = [node["cluster_name"] for node in inputs.initialized_nodes]
-    # The nodes of one cluster can report different names (see vault/cluster_name.py). Each of them confirms it.
+    # The nodes of one cluster can report different names (see cluster_name.py). Each of them confirms it.
     if inputs.confirm and inputs.confirm in names:
         return inputs.confirm
     return choose_name(names) or "vault"

@@ -19,9 +19,10 @@ from ...backup.verified_upload import before_upload
 from ...base.errors import Code, CustodesError, RecoveryError, VaultApiError, VaultError, VaultPermissionError
 from ...base.files import check_unused, read_json, reserved_json
 from ...snapshot.passport import get_passport
-from ...vault import generate_root, operator
-from ...vault.client import VaultClient
-from ...vault.cluster import read_cluster, wait_for
+from ...vault_api.client import VaultClient
+from ...vault_api.login import generate_root
+from ...vault_api.nodes import operator
+from ...vault_api.nodes.cluster import read_cluster, wait_for
 from ..common.address_check import check_addresses
 from ..engine.context import Context
 from ..engine.journal import INIT_FILE, check_lock

@@ -20,7 +20,7 @@ from ...snapshot.keys import Keys
 from ...snapshot.manifest import Manifest
 from ...snapshot.passport import Passport, get_passport
 from ...stores.base import Store
-from ...vault.products import is_enterprise
+from ...vault_api.products import is_enterprise
 
 Opens = Callable[[Keys], bool]
 """Returns whether one escrow snapshot opens a snapshot."""

@@ -34,7 +34,7 @@ from ...snapshot.manifest import Manifest, manifest_path
 from ...snapshot.names import get_local_name
 from ...snapshot.passport import Passport, get_passport
 from ...stores import open_store
-from ...vault.cluster import read_cluster
+from ...vault_api.nodes.cluster import read_cluster
 from ..common import one_plan
 from ..engine.context import Context
 from .escrow_choice import (

@@ -11,10 +11,10 @@ from contextlib import suppress
 from urllib.parse import urlsplit
 
 from ...base.errors import Code, RecoveryError, VaultError
-from ...vault.cluster import wait_for
-from ...vault.health import read_health
-from ...vault.join import HAS_RAFT_STATE
-from ...vault.server_log import HALF_INITIALIZED
+from ...vault_api.nodes.cluster import wait_for
+from ...vault_api.nodes.health import read_health
+from ...vault_api.nodes.join import HAS_RAFT_STATE
+from ...vault_api.server_log import HALF_INITIALIZED
 from ..common.lock_steps import note_host_locks
 from ..engine.context import Cluster, Context
 from ..engine.facts import NEW_NODES

@@ -17,9 +17,9 @@ from pathlib import Path
 from ...base.errors import FileError, RecoveryError
 from ...base.untrusted import DataError, check_types
 from ...snapshot.compression import is_wrapped
-from ...vault.client import VaultClient
-from ...vault.consistency import avoid_standby_reads
-from ...vault.health import read_health
+from ...vault_api.client import VaultClient
+from ...vault_api.mounts.consistency import avoid_standby_reads
+from ...vault_api.nodes.health import read_health
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _CHUNK_SIZE = 2**20

@@ -19,8 +19,8 @@ from ...base.errors import Code, FileError, RecoveryError, VaultApiError, VaultE
 from ...base.files import read_own_json, write_json
 from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types
-from ...vault.client import VaultClient
-from ...vault.health import read_health
+from ...vault_api.client import VaultClient
+from ...vault_api.nodes.health import read_health
 from ..engine.journal import MARKER_FILE
 
 FORMAT = 1

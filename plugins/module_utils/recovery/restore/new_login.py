@@ -11,11 +11,11 @@ from contextlib import suppress
 from typing import Any
 
 from ...base.errors import RecoveryError, VaultApiError, VaultConfigError, VaultError
-from ...vault import approle
-from ...vault.client import VaultClient
-from ...vault.generate_root import generate_root
-from ...vault.listing import list_keys
-from ...vault.operator import is_token_valid, revoke
+from ...vault_api.client import VaultClient
+from ...vault_api.listing import list_keys
+from ...vault_api.login import approle
+from ...vault_api.login.generate_root import generate_root
+from ...vault_api.nodes.operator import is_token_valid, revoke
 
 LIFETIME = "1h"
 

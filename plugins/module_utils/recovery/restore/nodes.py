@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...vault.cluster_name import is_generated
+from ...vault_api.nodes.cluster_name import is_generated
 from ..engine.context import Cluster
 from ..engine.facts import State
 from ..engine.journal import Journal

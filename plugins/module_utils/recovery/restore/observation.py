@@ -20,12 +20,12 @@ from ...base.text import escape_line
 from ...base.untrusted import MAX_BYTES
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
-from ...vault.client import VaultClient
-from ...vault.cluster import read_settled_cluster
-from ...vault.generate_root import is_allowed
-from ...vault.health import CANNOT_DECRYPT, NodeHealth
-from ...vault.operator import is_token_valid, unseal
-from ...vault.products import name_product
+from ...vault_api.client import VaultClient
+from ...vault_api.login.generate_root import is_allowed
+from ...vault_api.nodes.cluster import read_settled_cluster
+from ...vault_api.nodes.health import CANNOT_DECRYPT, NodeHealth
+from ...vault_api.nodes.operator import is_token_valid, unseal
+from ...vault_api.products import name_product
 from ..engine.facts import NEW_NODES
 from ..engine.journal import ABANDONED_AFTER, INIT_FILE, Journal
 from ..report.record import RECOVERED, RecoveryRecord, read_record

@@ -11,9 +11,9 @@ from typing import Any
 
 from ...node.check_results import FAILED, NOT_CHECKED
 from ...snapshot.manifest import known_product
-from ...vault import generate_root
-from ...vault.health import NodeState
-from ...vault.products import common_product, serves_reads_on_standby
+from ...vault_api.login import generate_root
+from ...vault_api.nodes.health import NodeState
+from ...vault_api.products import common_product, serves_reads_on_standby
 from ..common.login_check import login_problems
 from . import action_facts, requirements
 from .action import CONTINUE, INITIALIZE, NOTHING, REPLACE, VERIFY, Action, Refusal, choose_action

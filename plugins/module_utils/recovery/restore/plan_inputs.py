@@ -11,7 +11,7 @@ from typing import Any
 
 from ...node.check_results import NOT_CHECKED
 from ...snapshot.chosen import ChosenSnapshot
-from ...vault.health import NodeState
+from ...vault_api.nodes.health import NodeState
 
 
 @dataclass(frozen=True)

@@ -15,7 +15,7 @@ from ...node.check_results import NOT_CHECKED
 from ...report.model import Fact
 from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.passport import get_passport
-from ...vault.health import NodeState
+from ...vault_api.nodes.health import NodeState
 from ..common.one_plan import label
 from ..engine.context import Context
 from ..report.record import RecoveryRecord

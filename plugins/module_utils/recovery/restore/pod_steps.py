@@ -12,12 +12,12 @@ from __future__ import annotations
 import time
 
 from ...base.errors import RecoveryError
-from ...vault.cluster import wait_for
-from ...vault.health import read_health
-from ...vault.join import join_empty_nodes
-from ...vault.operator import is_initialized
-from ...vault.pods import plan_restart, restart_statefulset
-from ...vault.statefulset import NOT_CREATED, StatefulSet
+from ...vault_api.nodes.cluster import wait_for
+from ...vault_api.nodes.health import read_health
+from ...vault_api.nodes.join import join_empty_nodes
+from ...vault_api.nodes.operator import is_initialized
+from ...vault_api.pods.restart import plan_restart, restart_statefulset
+from ...vault_api.pods.statefulset import NOT_CREATED, StatefulSet
 from ..common.join_steps import get_join_pause, unseal_node
 from ..engine.context import Context
 from ..quorum.pods import read_peers

@@ -27,11 +27,11 @@ from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_dependencies
 from ...snapshot.passport import describe_rotation, get_passport
 from ...stores.prefixes import describe_stray_character
-from ...vault import generate_root
-from ...vault.addresses import spelled_as
-from ...vault.cluster import read_cluster
-from ...vault.products import common_product
-from ...vault.route import open_socket
+from ...vault_api.login import generate_root
+from ...vault_api.nodes.addresses import spelled_as
+from ...vault_api.nodes.cluster import read_cluster
+from ...vault_api.products import common_product
+from ...vault_api.route import open_socket
 from ..common import lock_steps, one_plan
 from ..common.address_check import check_addresses
 from ..engine.context import Context

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...vault.health import NodeState
+from ...vault_api.nodes.health import NodeState
 from .action import Refusal
 from .action_facts import get_active_urls, get_cluster_name
 from .plan_inputs import PlanInputs

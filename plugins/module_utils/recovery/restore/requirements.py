@@ -16,9 +16,9 @@ from ...node.check_results import FAILED, NOT_CHECKED, PASSED
 from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.manifest import Manifest, known_product, known_seal_type
 from ...snapshot.passport import get_passport
-from ...vault.failures import describe_other_storage
-from ...vault.health import NodeState
-from ...vault.products import COMPATIBLE_PRODUCTS, OPENBAO, VAULT, parse_version
+from ...vault_api.failures import describe_other_storage
+from ...vault_api.nodes.health import NodeState
+from ...vault_api.products import COMPATIBLE_PRODUCTS, OPENBAO, VAULT, parse_version
 from ..report.diagnosis import REMOVED_BY_ORIGIN
 
 FREE_SPACE_FACTOR = 3

@@ -20,10 +20,10 @@ from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.key_check import shares_match
 from ...snapshot.manifest import known_dependencies
 from ...snapshot.passport import Passport, get_passport, secret_leases
-from ...vault.client import VaultClient
-from ...vault.dead_mounts import format_mounts, predict_dead
-from ...vault.key_shares import describe_invalid
-from ...vault.products import detect_product
+from ...vault_api.client import VaultClient
+from ...vault_api.login.key_shares import describe_invalid
+from ...vault_api.mounts.dead import format_mounts, predict_dead
+from ...vault_api.products import detect_product
 from ..report.diagnosis import audit_target, explain_key_shares
 from ..report.summary import RUNBOOK, duration, name_data
 

@@ -27,7 +27,7 @@ from ...snapshot.chosen import ChosenSnapshot
 from ...snapshot.passport import get_passport
 from ...stores import STORES_SPEC, open_store
 from ...stores.base import Store
-from ...vault.cluster import read_cluster
+from ...vault_api.nodes.cluster import read_cluster
 from ..engine.context import Context
 from .escrow_choice import Opens
 

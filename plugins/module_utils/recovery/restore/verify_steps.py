@@ -10,9 +10,9 @@ from contextlib import suppress
 
 from ...base.errors import RecoveryError, VaultAuthError, VaultError, VaultMissedRestoreError, VaultUnreachableError
 from ...base.files import read_json
-from ...vault.canaries import Reads
-from ...vault.cluster import read_cluster, wait_for
-from ...vault.join import HalfJoinedError
+from ...vault_api.mounts.canaries import Reads
+from ...vault_api.nodes.cluster import read_cluster, wait_for
+from ...vault_api.nodes.join import HalfJoinedError
 from ..common.canary_steps import Findings, read_everywhere, record_reads
 from ..common.join_steps import join_nodes
 from ..common.redundancy_steps import await_voters, record_redundancy

@@ -1,0 +1,91 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read key shares as people have them: a list, one line, or the output of ``operator init`` as text, JSON or YAML.
+
+The output is read as words, not parsed. Ansible splits a string at its commas, and a prompt or YAML joins its lines.
+"""
+
+from __future__ import annotations
+
+import base64
+import re
+from collections.abc import Iterable
+from typing import Optional
+
+from ...base.errors import VaultConfigError
+from ...base.text_files import repair_text
+
+_SHARE_BYTES = (32, 33)
+"""A single share is the key itself. One of several shares has one more byte."""
+_LONGEST_WORD = 24
+"""Length of the longest word around the shares. A longer word is a share, even if it is damaged."""
+
+_NOISE = re.compile(r"\x1b\[[0-9;]*[m~]|[\u200b\ufeff]|^[ \t]*#.*", re.MULTILINE)
+_OTHER_VALUE = re.compile(r"""\b(?:root[_\s]?token|nonce)["']?\s*[:=]\s*["']?[\w.+/=-]*""", re.IGNORECASE)
+_LABEL = r"(?<![\w+/])(?:(?:unseal|recovery)[\s_-]?)?(?:key[\s_-]share|key|share)[\s_#-]*\d+\s*[:=]"
+_FIELD = re.compile(r"""(?<![\w+/])(?:unseal_|recovery_)?keys(?:_\w+)?["']?\s*:""")
+_WORD = re.compile(rf"""({_LABEL})|[^\s,;"'`\u2018\u2019\u201c\u201d\[\]{{}}]+""", re.IGNORECASE)
+
+
+def find_key_shares(value: object) -> list[str]:
+    """Return all shares in a string, a list or a dictionary, in their order. Invalid and repeated shares stay."""
+    items = value if isinstance(value, (list, tuple)) else [value or ""]
+    original = "\n".join(repair_text(str(item)) for item in items).strip()
+    text, other_values = _OTHER_VALUE.subn(" ", _NOISE.sub("", original))
+    words = list(_WORD.finditer(text))
+    has_prose = other_values or _FIELD.search(text) or any(word[1] for word in words)
+    shares, follows_label = [], False
+    for word in words:
+        is_share = (follows_label or len(word[0]) > _LONGEST_WORD) if has_prose else word[0].strip("-")
+        if is_share and not word[1]:
+            shares.append(word[0])
+        follows_label = bool(word[1])
+    # Output without a share must be refused. It does not mean that the option is not set.
+    return [original] if has_prose and not shares else shares
+
+
+def drop_repeated(shares: Iterable[str]) -> list[str]:
+    """Return each share once. The JSON of ``operator init`` has each share in base64 and in hex."""
+    distinct: dict[object, str] = {}
+    for share in shares:
+        distinct.setdefault(_decode(share) or share, share)
+    return list(distinct.values())
+
+
+def describe_invalid(shares: Iterable[str], source: str) -> Optional[str]:
+    """Return a message with the positions of the invalid shares in the variable `source`, or None. It has no share."""
+    positions = [str(number) for number, share in enumerate(shares, 1) if not _decode(share)]
+    if not positions:
+        return None
+    return (
+        f"In {source}, the key share at position {', '.join(positions)} is neither base64 (44 characters) nor hex (64 "
+        "or 66 characters). Copy the whole share again. If it is encrypted with PGP, decrypt it first."
+    )
+
+
+def check_key_shares(shares: Iterable[str], source: str = "key_shares") -> None:
+    """Raise VaultConfigError if a share is invalid. Call it only if shares are needed: they may be placeholders."""
+    if problem := describe_invalid(shares, source):
+        raise VaultConfigError(f"Cannot use the key shares. {problem} No key share was sent.")
+
+
+def parse_key_shares(value: object, source: str = "key_shares") -> list[str]:
+    """Return the distinct shares in the value of the variable `source`. Raises VaultConfigError for an invalid one."""
+    shares = find_key_shares(value)
+    check_key_shares(shares, source)
+    return drop_repeated(shares)
+
+
+def count_missing(value: object, threshold: int) -> int:
+    """Return how many more shares to ask for. After an invalid share, the answer is 0, so that its error follows."""
+    shares = find_key_shares(value)
+    return max(threshold - len(drop_repeated(shares)), 0) if all(map(_decode, shares)) else 0
+
+
+def _decode(share: str) -> Optional[bytes]:
+    try:
+        data = bytes.fromhex(share) if len(share) >= 64 else base64.b64decode(share, validate=True)
+    except ValueError:
+        return None
+    return data if len(data) in _SHARE_BYTES else None
