@@ -52,7 +52,7 @@
         __active_site_strict: "{{ not hostvars['localhost'].vault_recovery_nodes | default([]) }}"
         __active_site_alone: "{{ __active_site_strict }}"
 
-# plugins/module_utils/recovery/restore/decide.py decides what each step does. The steps run on the first host, localhost.
+# plugins/module_utils/vault/recovery/restore/decide.py decides what each step does. The steps run on the first host, localhost.
 - name: Recover Vault
   hosts: "{{ ['localhost'] + [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list }}"
   strategy: ansible.builtin.linear

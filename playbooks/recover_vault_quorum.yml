@@ -48,7 +48,7 @@
       vars:
         __kit_store_required: false
 
-# plugins/module_utils/recovery/quorum/decide.py decides what each step does.
+# plugins/module_utils/vault/recovery/quorum/decide.py decides what each step does.
 - name: Recover the quorum
   hosts: localhost
   strategy: ansible.builtin.linear

@@ -45,13 +45,13 @@ UNIT_TESTS = [*PYTEST, "-p", "no:logging"]
 SLOW = "slow or hypothesis"
 QUICK_UNIT_TESTS = [*UNIT_TESTS, "--quiet", "--tb=short", "-m", f"not ({SLOW})"]
 FIRST_HALF = (
-    "unit/backup",
-    "unit/catalog",
+    "unit/vault/backup",
+    "unit/vault/catalog",
     "unit/detection",
     "unit/modules",
     "unit/notify",
-    "unit/recovery",
-    "unit/stores",
+    "unit/vault/recovery",
+    "unit/vault/stores",
 )
 """Directories of the layer `unit-1`, which take about half of the time of `make unit`.
 

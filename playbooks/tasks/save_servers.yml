@@ -2,7 +2,7 @@
 # Saves the servers in the kit and their programs in the store, and records the kit there. No task fails.
 # Import this file in a play on localhost and the hosts, after their agents are installed.
 #
-# __save_servers_plan  The fields kit, kit_directory, kit_password and connection of ControllerPlan in protection/work.py.
+# __save_servers_plan  The fields kit, kit_directory, kit_password and connection of ControllerPlan in vault/protection/work.py.
 # __save_servers_nodes, __save_servers_agents  The hosts with a running server, and those with a snapshot agent.
 - name: Save the servers
   vars:

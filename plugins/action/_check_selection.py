@@ -16,10 +16,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.inventory_files import find_problems
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.selection import Needs, Selection, find_refusal
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.masking import describe_masking
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.masking import describe_masking
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import (
     LONG,
     SHORT,

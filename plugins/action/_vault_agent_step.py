@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a step of the agent's installation. The decisions are in module_utils/protection/hosts/."""
+"""Run a step of the agent's installation. The decisions are in module_utils/vault/protection/hosts/."""
 
 from __future__ import annotations
 
@@ -20,26 +20,32 @@ from ansible_collections.custodes.security_dr.plugins.filter.unit_documentation 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.first_runs import make_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import OUTDATED
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import SECRET_ID, FirstRuns, Job
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import Facts
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts import agent, restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.installed import InstalledAgent
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.jobs import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import OUTDATED
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_jobs import (
+    SECRET_ID,
+    FirstRuns,
+    Job,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.host import Facts
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts import agent, restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.installed import (
+    InstalledAgent,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (
     AgentRenderer,
     build_test_job,
     describe_test_units,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.login import AgentLogin
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.merge import drop_role_defaults
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.login import AgentLogin
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.merge import drop_role_defaults
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import (
     HostSettings,
     PackageSettings,
     RestoreTestSettings,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan, Packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.server import read_pod_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset

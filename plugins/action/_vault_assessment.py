@@ -13,12 +13,15 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import report
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import ASSESSMENT_SPEC, assess_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.settings import AssessmentSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import (
+    ASSESSMENT_SPEC,
+    assess_options,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.settings import AssessmentSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import (
     collect_free_bytes,

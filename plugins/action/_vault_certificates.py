@@ -18,8 +18,6 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_request import explain
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import own_pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import get_alt_names, matches_host
@@ -27,6 +25,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_cert
     NodeCertificate,
     read_leaf,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import read_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import find_token

@@ -16,16 +16,19 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.merge import drop_role_defaults
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import read_deployed
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.plan import CronJob, specify_for_role
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import PodSettings
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import StoreSpec
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.merge import drop_role_defaults
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import read_deployed
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.plan import (
+    CronJob,
+    specify_for_role,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.target import open_kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import PodSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import (
     build_objects,

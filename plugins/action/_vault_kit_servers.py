@@ -8,14 +8,14 @@ from __future__ import annotations
 from typing import Any
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.hosts import select_peers
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import explain_missing_note
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.hosts import select_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import explain_missing_note
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import (
     recall_servers,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves, saved_servers
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import moves, saved_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered, collect_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.current_kit import CurrentKit

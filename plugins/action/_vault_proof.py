@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run prove_vault. The checks are in module_utils/offline/proof."""
+"""Run prove_vault. The checks are in module_utils/vault/proof."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_values, mask_values
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof import report
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.controller import check_controller
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import find_failure, prove
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.controller import check_controller
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import find_failure, prove
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
     Settings,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import find_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender

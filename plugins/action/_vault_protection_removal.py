@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a step of vault_protect_state=absent. The decisions are in module_utils/protection/removal.py."""
+"""Run a step of vault_protect_state=absent. The decisions are in module_utils/vault/protection/removal.py."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_for_cronjob
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.removal import plan_removal
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.target import open_for_cronjob
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.removal import plan_removal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import (
     HVAC_IMPORT_ERROR,
     VaultClient,

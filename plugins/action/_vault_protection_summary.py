@@ -12,19 +12,22 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import report
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.settings import ReportSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import explain_missing_note
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import recall_namespace
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import moves, saved_namespace
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import choose_assessment_login
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import record as pod_record
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.plan import CronJob
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.settings import ReportSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import explain_missing_note
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.namespace import recall_namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import moves, saved_namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.access import (
+    choose_assessment_login,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import record as pod_record
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.plan import CronJob
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.target import open_kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.summary import (
     Backups,
     Results,
     Summary,
@@ -32,9 +35,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.protection.su
     report_run,
     summarize,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import ControllerPlan
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import ControllerPlan
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import (

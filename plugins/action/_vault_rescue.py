@@ -22,20 +22,23 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RestoredNodeError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, recall_servers
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import find_program
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue import check_destination, rescue
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_program import provide_program
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_state import Opener, download_state
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import find_obstacle
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import RECORD
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_bool
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers, recall_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue import check_destination, rescue
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_program import provide_program
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_state import (
+    Opener,
+    download_state,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import RECORD
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.bubblewrap import find_obstacle
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import find_program
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares

@@ -23,21 +23,25 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, EscrowError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import is_hidden
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sandbox_operations as operations
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.sources import (
     find_namesake,
     read_request,
     settle_namesake,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow, operations
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import Job, compare_snapshots
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.sandbox_jobs import identify_live
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import MANIFEST_SUFFIX
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import is_url
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import (
+    Job,
+    compare_snapshots,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.sandbox_jobs import identify_live
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import MANIFEST_SUFFIX
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import is_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth

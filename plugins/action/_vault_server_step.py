@@ -11,9 +11,9 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.streams import open_large
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.large_files import identify
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.saved_server import Entry, select
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.large_files import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.saved_server import Entry, select
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.streams import open_large
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Choose the stores and the keys for a playbook of a kit. The decision is in module_utils/kit/store_access.py."""
+"""Choose the stores and the keys for a playbook of a kit. The decision is in module_utils/vault/kit/store_access.py."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import is_outside_store
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_access import VARIABLE, StoreAccess
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import is_url, parse_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.store_access import VARIABLE, StoreAccess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import is_url, parse_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import warn_of_old_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a step of a takeover on the controller. The decisions are in module_utils/protection/takeover.py."""
+"""Run a step of a takeover on the controller. The decisions are in module_utils/vault/protection/takeover.py."""
 
 from __future__ import annotations
 
@@ -18,22 +18,22 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     CustodesError,
     ProtectionError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit import namespace
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.copies import Edition
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.staleness import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.copies import Edition
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.staleness import (
     advise_after_takeover,
     check_staleness,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import takeover
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.access import SPARE
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.observation import LOGINS
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import record as pod_record
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import takeover as pod_takeover
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.target import open_kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.summary import summarize_takeover
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import TAKEOVER_KEYS
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.access import SPARE
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.observation import LOGINS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import record as pod_record
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import takeover as pod_takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.target import open_kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.summary import summarize_takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import TAKEOVER_KEYS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import RECOVERY
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action

@@ -27,7 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedu
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunModule, RunningPart
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Json, Settings, check
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 
 SPEC: dict[str, Json] = {

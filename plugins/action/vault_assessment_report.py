@@ -8,8 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
 

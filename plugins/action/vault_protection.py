@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a step of protect_vault on the controller. The decisions are in module_utils/protection/preparation.py."""
+"""Run a step of protect_vault on the controller. The decisions are in module_utils/vault/protection/preparation.py."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import History
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import pod_proof, proof
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.questions import ask_for_token
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import History
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import pod_proof, proof
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.preparation import Preparation
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import ask_for_token
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write a recovery kit on the controller. The decisions are in module_utils/kit/directory.py."""
+"""Write a recovery kit on the controller. The decisions are in module_utils/vault/kit/directory.py."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from ansible.errors import AnsibleError
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import (
     HOST_VARIABLES,
     Request,
     correct_host,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import read_outside_options

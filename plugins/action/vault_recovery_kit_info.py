@@ -14,13 +14,13 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit import secrets as kit_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import secrets as kit_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import (
     INVENTORY,
     PUBLIC_VARIABLES,
     VARIABLES,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import open_kit, resolve_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import open_kit, resolve_files
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 
 SPEC: dict[str, dict[str, Any]] = {

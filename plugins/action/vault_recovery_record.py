@@ -20,14 +20,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses
     has_credentials,
     normalize_address,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import custom_playbook
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import cluster_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import custom_playbook
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import cluster_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
     describe_invalid_nodes,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import RunResult
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.files import write_metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import FAILED, RECOVERED
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import RunResult
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.files import write_metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import FAILED, RECOVERED
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run steps of a recovery on the controller. The procedures are in module_utils/recovery."""
+"""Run steps of a recovery on the controller. The procedures are in module_utils/vault/recovery."""
 
 from __future__ import annotations
 
@@ -22,32 +22,35 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import drop_backup_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_named_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_namesake, read_request
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.namespace import read_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC, register_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import drop_backup_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.sources import (
+    find_namesake,
+    read_request,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.namespace import read_namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import (
     Context,
     Terminal,
     hide_secrets,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.inventory import Inventory
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.inventory import Inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
     Host,
     Settings,
     normalize_lists,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import (
     is_url,
     locate_snapshot,
     parse_stores,
@@ -203,7 +206,7 @@ def _register_secrets(settings: Settings) -> None:
 
 
 def _check_cronjob(context: Context) -> tuple[bool | None, str]:
-    from ..module_utils.protection.pods.check import check_cronjob  # noqa: PLC0415 - see _open_kit
+    from ..module_utils.vault.protection.pods.check import check_cronjob  # noqa: PLC0415 - see _open_kit
 
     kit, saved = context.inventory.kit, None
     # The kit only knows whether the CronJob is in another namespace.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Documentation for NODE_SPEC in module_utils/offline/node_options.py."""
+    """Documentation for NODE_SPEC in module_utils/vault/sandbox/node_options.py."""
 
     DOCUMENTATION = r"""
 requirements:

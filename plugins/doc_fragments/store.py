@@ -7,7 +7,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Documentation for the options in module_utils/stores/options.py."""
+    """Documentation for the options in module_utils/vault/stores/options.py."""
 
     DOCUMENTATION = r"""
 requirements:

@@ -42,7 +42,7 @@ def comparison_page(result: Mapping[str, Any]) -> str:
     """Return the page."""
     from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
 
-    template = page.Page(Path(page.__file__).parents[1] / "offline" / "comparison.html.j2")
+    template = page.Page(Path(page.__file__).parents[1] / "vault" / "objects" / "comparison.html.j2")
     return template.render(f"Comparison of {result['cluster']['name']} with a snapshot", result=result)
 
 

@@ -42,8 +42,8 @@ _value:
 def lost_window_page(result: Mapping[str, Any]) -> str:
     """Return the page."""
     from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
-    from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import kinds
-    from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.summary import duration
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import kinds
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import duration
 
     template, record = (
         page.Page(Path(kinds.__file__).with_name("lost_window.html.j2"), duration=duration),

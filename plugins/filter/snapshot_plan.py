@@ -60,7 +60,10 @@ def snapshot_plan(
     delay: object = 0,
 ) -> dict[str, Any]:
     """Return the fields of the plan."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.backup.objective import Deployed, derive_plan
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.objective import (
+        Deployed,
+        derive_plan,
+    )
 
     files = ([b64decode(file.get("content", "")) for file in host.get("results", ())] for host in deployed)
     agents = [Deployed.from_text(b"\n".join(contents).decode(errors="replace")) for contents in files]

@@ -58,7 +58,7 @@ def snapshot_source(
     value: object, name: str, stores: Sequence[Mapping[str, Any]], controller: bool = False
 ) -> dict[str, Any]:
     """Return the stores and the name of the snapshot."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.sources import find_source
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.sources import find_source
 
     resolve = controller_path if controller else None
     found, snapshot = find_source(str(value or ""), name, stores, resolve, Display().warning)

@@ -52,8 +52,10 @@ _value:
 
 def stores(value: object, name: str = "stores", controller: bool = False) -> list[dict[str, Any]]:
     """Return the options of each store."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
-    from ansible_collections.custodes.security_dr.plugins.module_utils.stores.prefixes import describe_stray_character
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.prefixes import (
+        describe_stray_character,
+    )
 
     found = parse_stores(value, name, (lambda path: controller_path(os.path.expandvars(path))) if controller else None)
     for store in found:

@@ -43,8 +43,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.open_pro
     advise_private_copy,
     is_open_project,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import VARIABLES
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
 
 _STORES = ("vault_store", "vault_recovery_store", "vault_secrets_store")

@@ -36,7 +36,7 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.custodes.security_dr.plugins.filter._pods import pods
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
     Reader,
     get_start_warnings,

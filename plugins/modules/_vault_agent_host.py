@@ -58,10 +58,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deploym
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.history import read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import FirstRuns
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import read_history
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_jobs import FirstRuns
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import STAGE_DIRECTORY
 
 

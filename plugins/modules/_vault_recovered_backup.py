@@ -58,9 +58,12 @@ expects_restore:
 import time
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.restore_note import RestoreNote, write_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import backup_agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.restore_note import (
+    RestoreNote,
+    write_note,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import backup_agent
 
 
 def _prepare(module: SecurityDrModule) -> dict[str, Any]:

@@ -61,17 +61,17 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import (
     blank_host,
     tls_files,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_environment import (
     SYSTEM_PYTHON,
     describe_python,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.lock import lock_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_install import Installer
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import lock_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_install import Installer
 
 Result = dict[str, Any]
 
@@ -98,7 +98,7 @@ def main() -> None:
 
     # A recovery must not wait for the code of the steps that it does not need before Vault serves.
     def capture() -> Result:
-        from ansible_collections.custodes.security_dr.plugins.module_utils.node import (  # noqa: PLC0415
+        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import (  # noqa: PLC0415
             server_capture,
             server_upload,
         )
@@ -107,7 +107,7 @@ def main() -> None:
         return {"server": server, "buckets": server_upload.identify_buckets(job["agent_name"])}
 
     def upload() -> Result:
-        from ansible_collections.custodes.security_dr.plugins.module_utils.node import (  # noqa: PLC0415
+        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import (  # noqa: PLC0415
             server_upload,
         )
 
@@ -149,7 +149,7 @@ def main() -> None:
         return {"changed": True, "python": describe_python(SYSTEM_PYTHON, run)}
 
     def check() -> Result:
-        from ansible_collections.custodes.security_dr.plugins.module_utils.node import (  # noqa: PLC0415
+        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import (  # noqa: PLC0415
             living_node,
         )
 

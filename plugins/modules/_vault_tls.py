@@ -85,8 +85,8 @@ requests:
 from urllib.parse import urlsplit
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import tls_files, tls_reload
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import find_server_unit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import tls_files, tls_reload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import find_server_unit
 
 
 def main() -> None:

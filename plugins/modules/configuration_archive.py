@@ -84,11 +84,11 @@ plugin_directories:
   sample: [/usr/local/lib/vault-plugins]
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.configuration_files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.configuration_files import (
     DEFAULT_PATHS,
     collect,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
 def main() -> None:

@@ -75,8 +75,11 @@ assessment:
 
 import os
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import ASSESSMENT_SPEC, assess_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import (
+    ASSESSMENT_SPEC,
+    assess_options,
+)
 
 
 def main() -> None:

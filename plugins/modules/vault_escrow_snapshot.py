@@ -177,10 +177,12 @@ from typing import Any
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.aws_profile import resolve_profile
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.certificate import CRYPTOGRAPHY_IMPORT_ERROR
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow import run
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.operations import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow import run
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.aws_profile import resolve_profile
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.certificate import (
+    CRYPTOGRAPHY_IMPORT_ERROR,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox_operations import (
     ESCROW_SPEC,
     build_escrow_request,
 )

@@ -86,8 +86,8 @@ summary:
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import JOB_SPEC, repair
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.job import JOB_SPEC, repair
 
 
 def _repair(module: SecurityDrModule) -> Mapping[str, Any]:

@@ -180,9 +180,9 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import DAYS, SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.job import JOB_SPEC, review
-from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.sources import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.job import JOB_SPEC, review
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import TYPES
 
 _SOURCE: dict[str, Any] = {
     **BACKEND_SPEC,

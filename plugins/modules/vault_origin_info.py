@@ -64,7 +64,7 @@ responses:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
 
 
 def main() -> None:

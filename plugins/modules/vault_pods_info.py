@@ -78,12 +78,15 @@ node_checks:
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.pod_locks import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.pod_locks import (
     check_pods,
     list_log_commands,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.pods import inspect_pods
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Manifest, known_dependencies
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.pods import inspect_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import (
+    Manifest,
+    known_dependencies,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 
 

@@ -63,7 +63,7 @@ locks:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.pod_locks import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.pod_locks import (
     lock_pods,
     release_lease,
 )

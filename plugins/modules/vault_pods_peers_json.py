@@ -84,7 +84,7 @@ backup_path:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.pods import recover_pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.pods import recover_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import open_statefulset
 
 

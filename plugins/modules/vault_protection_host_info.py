@@ -64,7 +64,7 @@ host:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.host import (
     Facts,
     hide_secrets,
     inspect_host,

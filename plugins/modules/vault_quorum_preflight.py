@@ -169,7 +169,7 @@ seal_type:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.observation import check_quorum
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.observation import check_quorum
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 
 

@@ -61,7 +61,7 @@ from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.raft_data import delete, wait_until_closed
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.raft_data import delete, wait_until_closed
 
 
 def main() -> None:

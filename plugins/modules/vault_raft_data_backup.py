@@ -77,7 +77,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.raft_data import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.raft_data import (
     BACKUP_PREFIX,
     EARLIER_PREFIX,
     back_up_data,

@@ -92,7 +92,7 @@ reachable_addresses:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.raft_data import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.raft_data import (
     inspect_data,
     reachable_addresses,
 )

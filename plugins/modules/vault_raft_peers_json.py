@@ -80,7 +80,7 @@ from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.peers_json import write_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.peers_json import write_peers
 
 
 def main() -> None:

@@ -154,7 +154,13 @@ sha256:
 from functools import partial
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    FileError,
+    VaultMissedRestoreError,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import (
     check_audit_stanzas,
     gather_peers,
     inspect_target,
@@ -162,14 +168,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload
     verify_expected,
     wait_for_nodes,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.verified_upload import before_upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
-    FileError,
-    VaultMissedRestoreError,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import check_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.verified_upload import before_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import check_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 
 

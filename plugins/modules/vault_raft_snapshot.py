@@ -133,15 +133,15 @@ duration:
 
 from datetime import datetime, timedelta, timezone
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS, WHOLE_SECONDS
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import (
     SnapshotFile,
     find_recent,
     prepare_dest,
     take_snapshot,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS, WHOLE_SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import is_snapshot_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.names import is_snapshot_name
 
 
 def describe(snapshot: SnapshotFile) -> dict[str, object]:

@@ -103,8 +103,8 @@ key_counts:
 
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.description import describe
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.description import describe
 
 
 def main() -> None:

@@ -54,7 +54,7 @@ cluster_id:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.identity import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.identity import identify
 
 
 def main() -> None:

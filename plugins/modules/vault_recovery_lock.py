@@ -91,7 +91,7 @@ free_bytes:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import lock as node_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import lock as node_lock
 
 
 def main() -> None:

@@ -73,7 +73,7 @@ import os
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.new_login import create_login
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.new_login import create_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.generate_root import is_allowed
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares

@@ -76,7 +76,7 @@ import time
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.marker import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.marker import (
     check_marker,
     create_marker,
 )

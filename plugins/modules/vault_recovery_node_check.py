@@ -102,8 +102,11 @@ creatable_directories:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.checks import inspect_server
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import find_server, read_main_pid
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.checks import inspect_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import (
+    find_server,
+    read_main_pid,
+)
 
 
 def main() -> None:

@@ -113,7 +113,7 @@ origin_responses:
 
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.inspection import inspect_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.inspection import inspect_node
 
 
 def main() -> None:

@@ -78,7 +78,7 @@ leases:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import check_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.postcheck import check_cluster
 
 
 def main() -> None:

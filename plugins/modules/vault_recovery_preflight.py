@@ -201,9 +201,11 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.observation import plan_recovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.origin import check_origin
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.observation import (
+    plan_recovery,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.origin import check_origin
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 
 FLAGS = ("verify_with_key_shares", "replace_with_key_shares", "generate_root_enabled", "allow_other_product")

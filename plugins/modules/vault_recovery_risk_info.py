@@ -82,8 +82,8 @@ problem:
 
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import STOPPING_RISKS
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.risks import assess, summarize
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import STOPPING_RISKS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.risks import assess, summarize
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 
 

@@ -165,12 +165,12 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.operations import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import (
+    Job,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox_operations import (
     COMPARE_SPEC,
     compare_secrets,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import (
-    Job,
 )
 
 

@@ -119,7 +119,7 @@ record:
 
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.site_actions import ACTIONS, SiteNode
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.site_actions import ACTIONS, SiteNode
 
 
 def main() -> None:

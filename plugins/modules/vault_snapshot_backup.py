@@ -167,7 +167,6 @@ duration:
 
 import os
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
@@ -175,7 +174,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
     CONNECTION_SPEC,
     SecurityDrModule,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 
 OPTIONS = {
     "state_directory": {"type": "path", "default": "/var/lib/custodes/vault-snapshot"},

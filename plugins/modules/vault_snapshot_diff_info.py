@@ -90,20 +90,20 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.operations import (
-    DIFF_SPEC,
-    find_diff_sources,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.single_secrets import compare_snapshots
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import diff
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import compare_snapshots
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import (
     get_default_directory,
     workspace,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox_operations import (
+    DIFF_SPEC,
+    find_diff_sources,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 
 
 def _compare(module: SecurityDrModule) -> Mapping[str, Any]:

@@ -209,12 +209,12 @@ key_counts:
   sample: {core: 24, logical: 120, sys/expire: 31, sys/policy: 8}
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import prepare_dest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS, with_earlier_keys
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import LATEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.retrieval import fetch_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC, open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import prepare_dest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import fetch_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC, open_store
 
 
 def main() -> None:

@@ -104,13 +104,13 @@ stores:
 from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.copies import describe_ignored
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import describe_ignored
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import (
     describe_missing,
     summarize_stores,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC, open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC, open_store
 
 
 def main() -> None:

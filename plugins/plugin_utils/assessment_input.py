@@ -22,17 +22,17 @@ from ansible_collections.custodes.security_dr.plugins.filter._pod_route import p
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Unread
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ConfigError,
     FileError,
     KubectlError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import locate_escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import discovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.discovery import Backup
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Unread
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import discovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.discovery import Backup
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.selection import SHORT, VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS

@@ -14,8 +14,8 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings import synonyms
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.identity import Identity, identify
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import Identity, identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import find_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable
 

@@ -19,12 +19,12 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit import copies
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import open_kit, write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.secrets import SECRETS, recall_password
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.store_access import VARIABLE
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.takeover import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import copies
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import open_kit, write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.secrets import SECRETS, recall_password
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.store_access import VARIABLE
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import (
     Gap,
     choose_keys,
     list_gaps,

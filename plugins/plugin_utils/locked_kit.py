@@ -18,13 +18,13 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_
     read_public_variables,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import KitRecord
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.copies import Edition, describe_edition
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.former_stores import HISTORY, read_records
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.staleness import check_staleness
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.saved_agent import AGENT
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.spec import read_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import KitRecord
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.copies import Edition, describe_edition
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.former_stores import HISTORY, read_records
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.staleness import check_staleness
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.saved_agent import AGENT
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set
 
 

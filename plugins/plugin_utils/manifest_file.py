@@ -18,8 +18,11 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import owned_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import PYTHON, Manifest
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import PodSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import (
+    PYTHON,
+    Manifest,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import PodSettings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.wheels import download_pure
 
 _UNUSED = re.compile(r"^tqdm|^boto(3|core)/data/(?!s3/|sts/)[^/]+/|\.dist-info/RECORD$|/$")

@@ -15,13 +15,13 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import read_certificates
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import (
     NodeCertificate,
     check_pair,
     read_system_bundle,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_names import drop_temporary
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import read_certificates
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 

@@ -15,8 +15,8 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter._pods import read_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.pod_loan import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.pod_loan import (
     Loan,
     copy_programs,
     open_program_directory,

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.pod_loan import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.pod_loan import (
     PROGRAM,
     open_program_directory,
 )

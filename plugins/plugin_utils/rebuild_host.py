@@ -15,12 +15,14 @@ from ansible.parsing.dataloader import DataLoader
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import get_alt_names
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import read_leaf
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.questions import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.questions import (
     SECRETS,
     read_typed_secrets,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.rewrite import HostPlan
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.rewrite_secrets import fill_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite import HostPlan
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.rewrite_secrets import (
+    fill_secrets,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.node_certificates import (
     read_ca_files,
     read_operator_certificate,

@@ -8,8 +8,8 @@ from __future__ import annotations
 from functools import cache
 
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.run import Question
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Question
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
     describe_invalid,
     find_key_shares,

@@ -13,12 +13,12 @@ from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
     AGE_KEY,
     Settings,
     needs_age_key,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import find_key_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 

@@ -17,22 +17,22 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import VAULT_CA
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import VAULT_CA
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import SecondSite
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import (
     HostSettings,
     PackageSettings,
     PodSettings,
     RestoreTestSettings,
     RunSettings,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
-from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import (
     read_option,
     read_options,

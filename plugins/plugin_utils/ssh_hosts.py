@@ -17,9 +17,9 @@ from ansible import constants, context
 from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import SSH_VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.ssh import Ssh
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import SSH_VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import NO_DETOUR, Route
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.ssh_detour import Gateway, SshDetour

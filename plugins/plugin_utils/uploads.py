@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.blank_host import UPLOAD_DIRECTORY
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.blank_host import UPLOAD_DIRECTORY
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
 
 

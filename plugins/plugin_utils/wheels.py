@@ -22,12 +22,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.command_
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_environment import Python, normalize_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_environment import (
+    Python,
+    normalize_name,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import (
     DEFAULT_LOCK,
     PackageSettings,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan, Packages
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan, Packages
 
 _LOCKS = Path(__file__).parents[2] / "roles" / "vault_snapshot" / "files"
 _PIP_OPTIONS = ("--quiet", "--disable-pip-version-check", "--no-input", "--retries=1", "--no-deps", "--require-hashes")

@@ -24,11 +24,11 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.retention import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.retention import (
     Retention,
     select_for_deletion,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from benchmarks._measure import BenchmarkError, Cost, Row, Run, cpu_ratio, main, note, ratio, run, vault_version
 from lab import Lab
 from lab.binaries import vault_binary

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from itertools import islice
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from benchmarks._measure import Row, main, ratio, run
 from lab import archives, sealed
 

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_objects import Cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import Cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from benchmarks._measure import BenchmarkError, Row, Run, main, note
 from benchmarks.restored import run_module

@@ -21,10 +21,10 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from benchmarks._measure import BenchmarkError, Cost, Row, main, note, vault_version
 from lab import Lab
 from lab.vault import VaultCluster

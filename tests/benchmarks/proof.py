@@ -12,9 +12,9 @@ import sys
 import time
 from collections.abc import Iterator
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from benchmarks._measure import BenchmarkError, Row, main, note
 from benchmarks.restored import send
 from lab import Lab

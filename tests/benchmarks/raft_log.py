@@ -24,8 +24,8 @@ from functools import partial
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.deadline import start_in_thread
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.shipper import IDLE_SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.shipper import IDLE_SECONDS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from benchmarks._measure import Cost, Row, main, note, ratio, run, vault_version
 from benchmarks.escrow import COMBINE, WithKeys
 from lab import Lab, archives, sealed

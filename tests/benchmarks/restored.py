@@ -21,8 +21,8 @@ from ssl import create_default_context
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import locate_escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import THREADS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import THREADS
 from benchmarks._measure import BenchmarkError, Row, Run, main, note, ratio, run
 from lab import Lab
 from lab.disasters import store_escrow

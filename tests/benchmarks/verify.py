@@ -27,7 +27,7 @@ RSS_GOAL = 60  # MiB
 RUNS = 3
 VERIFY = (
     "import sys\n"
-    "from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file\n"
+    "from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file\n"
     "verify_file(sys.argv[1])\n"
 )
 PIPELINE = 'set -o pipefail; gzip -dc "$1" | sha256sum'

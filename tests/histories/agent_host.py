@@ -32,7 +32,7 @@ if __name__ == "__main__":
     datetime.datetime = SteppedDatetime
 
     from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
-    from ansible_collections.custodes.security_dr.plugins.module_utils.backup import restore_note
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import restore_note
 
     restore_note.NOTE_FILE = str(Path.home() / "restored.json")
     cli.run()

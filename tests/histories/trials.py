@@ -9,9 +9,9 @@ import shutil
 import time
 from datetime import datetime, timezone
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from lab.recovery import Recovery
 

@@ -6,8 +6,8 @@
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
 from lab.binaries import server

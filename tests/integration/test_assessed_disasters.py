@@ -4,8 +4,8 @@
 """Build an estate, assess it, cause disasters, and compare their outcomes with the verdicts."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from lab.binaries import server
 from lab.disasters import start_worlds
 

@@ -11,19 +11,19 @@ from types import SimpleNamespace
 
 import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.fixes import PLACEHOLDER
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.report import build_report
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.fixes import PLACEHOLDER
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.report import build_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import (
     describe_kit,
     write_kit_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import access
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import SNAPSHOT

@@ -10,12 +10,14 @@ from functools import partial
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.tampering import fetch_despite_tampering
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Origin, build_manifest
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.tampering import (
+    fetch_despite_tampering,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import SnapshotReader
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, build_manifest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_snapshot_stores import PREFIX, make_options
 from lab import archives
 from pyrage import x25519

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_migration import EscrowNode
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow_migration import EscrowNode
 from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab

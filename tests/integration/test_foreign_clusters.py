@@ -9,14 +9,14 @@ import json
 from contextlib import nullcontext
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import take_snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.upload import inspect_target
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     Code,
     CustodesError,
     VaultAuthError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import take_snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import inspect_target
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts import canaries

@@ -10,10 +10,10 @@ import subprocess
 import time
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import growth
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import growth
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from lab.documented import commands
 from lab.playbook import ROOT, Playbook, make_origin

@@ -18,17 +18,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultApiError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import single_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.engines.plan import Plan
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.engines.writer import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.engines.plan import Plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.engines.writer import (
     Writer,
     sort_for_restore,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_objects import Cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import Cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from cryptography import x509
 from integration.test_snapshot_reader import connect, wait_until_served
 from lab.operator_shell import create_home, type_command

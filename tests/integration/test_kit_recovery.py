@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_store_contract import put
 from lab.canary import enable_audit
 from lab.cloud import SeaweedFS

@@ -19,8 +19,8 @@ from typing import Any, NamedTuple
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AuditError
-from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import access, job
-from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window.sources import Source
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import access, job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import Source
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from cryptography import x509
 from lab import Lab

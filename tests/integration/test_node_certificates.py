@@ -9,12 +9,14 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.servers import SavedServers, format_servers
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import tls_files, tls_reload
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import find_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import own_pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import read_leaf
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.rebuild.certificates import issue_temporary
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers, format_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import tls_files, tls_reload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import find_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.certificates import (
+    issue_temporary,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import approle

@@ -8,11 +8,11 @@ import subprocess
 from dataclasses import replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import ENTRY_POINTS
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.directory import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import ENTRY_POINTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
 from lab.operator_shell import create_home, type_command
 from unit.closed_port import CLOSED
-from unit.kit.test_kit import REQUEST, ROOT, Cipher
+from unit.vault.kit.test_kit import REQUEST, ROOT, Cipher
 
 pytestmark = pytest.mark.extra
 

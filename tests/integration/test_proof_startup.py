@@ -6,11 +6,11 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.public_config import make_public
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import ServerProcess
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Bench
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.startup import Startup
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.public_config import make_public
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Bench
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.startup import Startup
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.seal import Seal
 from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_19, VAULT_2_0, binary

@@ -19,9 +19,6 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import pki_metrics
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     FileError,
@@ -30,32 +27,38 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultAuthError,
     VaultPermissionError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.agent_jobs import ADDED_STORES, SPARE_SECRET_ID
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_jobs import (
+    ADDED_STORES,
+    SPARE_SECRET_ID,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import (
     access,
     buckets,
     proof,
     takeover,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.host import inspect_host
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.jobs import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.host import inspect_host
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (
     AgentRenderer,
     build_test_job,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.hosts.login import AgentLogin
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.nodes import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.login import AgentLogin
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import (
     Host,
     find_nodes,
     read_members,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.preparation import Preparation
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.removal import plan_removal
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.run import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.second_site import SecondSite
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.work import HostPlan
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.common.postcheck import check_cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.preparation import Preparation
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.removal import plan_removal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import SecondSite
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import HostPlan
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.postcheck import check_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.listing import list_keys
@@ -71,7 +74,7 @@ from lab.pki import write_private
 from lab.processes import wait_for
 from lab.receiver import Receiver
 from lab.restored import node_options
-from unit.protection.estate import carry, install
+from unit.vault.protection.estate import carry, install
 
 
 def find_pid(node):
@@ -218,7 +221,7 @@ def user(lab, handmade, monkeypatch, tmp_path):
         monkeypatch.setenv(name, value)
     monkeypatch.setattr(proof, "get_default_directory", lambda: tmp_path / "work")
     monkeypatch.setattr(
-        "ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options.get_default_directory",
+        "ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options.get_default_directory",
         lambda: tmp_path / "work",
     )
     user = User(handmade, lab.moto)

@@ -10,11 +10,11 @@ import json
 import sys
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import find_failure
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import find_failure
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import CANARY
 from lab.binaries import OPENBAO, OPENBAO_2_7, binary
 from lab.disasters import start_worlds

@@ -14,7 +14,7 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.quorum.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.steps import Step
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.playbook import Origin, Playbook, accessors, make_origin

@@ -8,13 +8,13 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import transactions
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.comparison import compare
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.entries import BEGIN
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.events import find_events
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.files import NodeLog
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.replay import Stop, replay
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log import transactions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.comparison import compare
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.entries import BEGIN
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.events import find_events
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.files import NodeLog
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.replay import Stop, replay
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from hvac.exceptions import VaultError
 
 pytestmark = pytest.mark.both_products

@@ -14,7 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from lab import Lab
 from lab.backup import RECOVERY_ROLE, back_up, documented_recovery_policy, rekey
 from lab.playbook import Origin, make_origin

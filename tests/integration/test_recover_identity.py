@@ -10,8 +10,8 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from lab.playbook import Origin, accessors, take_snapshot
 from lab.processes import wait_for
 from lab.recovery import Recovery, kill

@@ -15,8 +15,8 @@ import hvac
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import SNAPSHOT_POLICY
 from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task

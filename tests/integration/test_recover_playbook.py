@@ -7,7 +7,7 @@ import json
 from dataclasses import replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from integration.test_store_contract import IDENTITY, RECIPIENTS, put
 from lab.playbook import ROOT, Playbook, Run, ansible_playbook, make_origin, take_snapshot
 from lab.processes import free_port, spawn, wait_for

@@ -10,7 +10,7 @@ those releases, the first run restores on all nodes.
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from lab.playbook import ROOT, make_origin
 from lab.recovery import Recovery, kill
 

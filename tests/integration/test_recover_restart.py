@@ -6,7 +6,7 @@
 from dataclasses import replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import host_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import host_steps
 from lab.playbook import make_origin
 from lab.processes import wait_for
 from lab.recovery import Recovery

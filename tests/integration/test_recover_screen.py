@@ -6,8 +6,8 @@
 from dataclasses import replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import KEY_SHARES
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import KEY_SHARES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from lab.playbook import make_origin
 from lab.recovery import Recovery, kill
 

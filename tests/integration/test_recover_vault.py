@@ -17,10 +17,10 @@ from typing import Any
 
 import hvac
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.recovery_kit import write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.progress import Restart
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import write_kit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import Restart
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from integration.run_ansible import Ansible
 from lab import Lab
 from lab.playbook import Finished, Origin, Playbook, accessors, make_origin

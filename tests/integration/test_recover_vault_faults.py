@@ -15,10 +15,10 @@ from pathlib import Path
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, VaultMissedRestoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import host_steps as hosts
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import host_steps as hosts
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import wait_for as wait_until

@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from lab import Lab
 from lab.playbook import Origin, make_origin
 from lab.processes import wait_for

@@ -6,7 +6,7 @@
 import json
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from lab.binaries import server
 from lab.disasters import start_worlds
 from lab.playbook import take_snapshot

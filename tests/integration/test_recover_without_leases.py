@@ -7,8 +7,8 @@ import secrets
 from dataclasses import asdict
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.rewrite import open_snapshot, rewrite
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.rewrite import open_snapshot, rewrite
 from lab.disasters import start_worlds
 from lab.playbook import make_origin, take_snapshot
 from lab.processes import wait_for

@@ -7,13 +7,13 @@ import os
 import shutil
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.bench import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.proof.run import prove
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import prove
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from lab.binaries import VAULT_2_0, binary
 from lab.debian import install_programs
-from unit.kit.test_released_kit import RELEASED, open_real_kit
+from unit.vault.kit.test_released_kit import RELEASED, open_real_kit
 
 SHARES = ["Kmepumxoxuxj3b7OSz/hauhUfFMDtBx53lTWf5+aorLg", "aqNqPKjKSrJFbQXhL4/fQkux/lxcmajRpNoYukp3PMB5"]
 

@@ -4,8 +4,10 @@
 """The test of the key shares in replace_vault_node, against a real leader."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.replace.key_shares import read_challenge
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.key_check import decrypt_with_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.replace.key_shares import (
+    read_challenge,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.key_check import decrypt_with_shares
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import read_peers

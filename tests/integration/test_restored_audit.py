@@ -9,14 +9,14 @@ import os
 from contextlib import ExitStack
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import SNAPSHOT_API
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_migration import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import SNAPSHOT_API
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow_migration import (
     EscrowNode,
     Steps,
     verify_escrow,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import Sandbox
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.bubblewrap import Sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import operator
 from lab.binaries import vault_binary
 from lab.debian import install_programs

@@ -21,11 +21,11 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError, VaultError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import diff
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import manifest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import diff
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot import manifest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from integration.run_ansible import Ansible
 from lab import Lab, archives
 from lab.pki import write_private

@@ -19,7 +19,7 @@ import hvac
 import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SecretsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import (
     secrets_compare,
     secrets_objects,
     secrets_write_back,

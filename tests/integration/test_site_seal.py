@@ -11,9 +11,13 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import seal_check as seal
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.check_results import FAILED, NOT_CHECKED, PASSED
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.server_process import find_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import seal_check as seal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.check_results import (
+    FAILED,
+    NOT_CHECKED,
+    PASSED,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import find_server
 from lab.binaries import server
 from lab.cloud import Moto
 from lab.vault import VaultCluster

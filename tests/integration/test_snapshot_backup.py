@@ -22,13 +22,16 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import Store, StoredSnapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import download
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import Report, run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import (
+    SnapshotReader,
+    verify_file,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import Store, StoredSnapshot
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.cloud import SMALL_PART_BYTES

@@ -17,15 +17,15 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import download
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import upload as restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     SnapshotCorruptError,
     SnapshotError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import download
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import upload as restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot import archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.run_ansible import Ansible, task

@@ -15,12 +15,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     UnknownFormatError,
     VaultError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue import Finds
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_sources import FileSource, NodeSource
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.rescue_state import find_root_key
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import rewrite
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.keys import Keys
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.reader.storage import Storage
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue import Finds
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_sources import (
+    FileSource,
+    NodeSource,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_state import find_root_key
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot import rewrite
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.keys import Keys
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.reader.storage import Storage
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.test_prove import spoil

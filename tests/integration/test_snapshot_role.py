@@ -19,7 +19,7 @@ import hvac
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 from lab.binaries import vault_binary
 from lab.hosts import Hosts, agent_venv, wheels

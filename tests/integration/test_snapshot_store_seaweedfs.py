@@ -15,16 +15,16 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import Store
 from botocore.exceptions import ClientError
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, put
 from lab import archives
 from lab.cloud import SeaweedFS
 from lab.faulty import FaultyS3, Refusal, like_backblaze, like_r2
-from unit.raft_log import test_log_archive as log
+from unit.vault.raft_log import test_log_archive as log
 
 pytestmark = pytest.mark.extra
 

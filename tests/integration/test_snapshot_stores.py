@@ -20,12 +20,12 @@ from datetime import datetime, timedelta, timezone
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import server_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_upload
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import Store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import make_client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import server_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import make_client
 from lab import Lab
 from lab.cloud import SMALL_PART_BYTES, Moto
 from lab.faulty import FaultyS3
@@ -505,7 +505,7 @@ def test_only_credentials_are_read_from_the_environment(moto: Moto, bucket: str,
     options = {"type": "s3", "bucket": bucket, "endpoint_url": moto.endpoint, "region": moto.region}
     code = (
         "import json, sys\n"
-        "from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store\n"
+        "from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store\n"
         "store = open_store(json.loads(sys.argv[1]))\n"
         "with store.writer(sys.argv[2]) as writer:\n"
         "    writer.write(b'data')\n"

@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError, VaultError
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_objects import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import (
     KV1,
     KV2,
     Cluster,

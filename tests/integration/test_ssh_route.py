@@ -28,8 +28,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultConfigError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import Endpoint, fetch_peer_chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import ssh_detour
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection

@@ -7,7 +7,7 @@ import secrets
 from contextlib import suppress
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from hvac.exceptions import VaultError
 from lab.playbook import make_origin, take_snapshot
 from lab.processes import wait_for

@@ -16,7 +16,6 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     ManifestError,
@@ -24,14 +23,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     RefusedError,
     StoreError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.fetch import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.cluster_lock import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.cluster_lock import (
     lock_store,
     unlock_store,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import TYPES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import TYPES
 from azure.storage.blob import generate_container_sas
 from integration.test_snapshot_stores import NAME, OLD, PREFIX, SMALL, content, make_options, put
 from integration.test_snapshot_stores import closed_address as closed_address  # noqa: PLC0414 - a fixture
@@ -39,7 +39,7 @@ from lab import Lab
 from lab.playbook import make_origin
 from lab.recovery import Recovery
 from pyrage import x25519
-from unit.raft_log import test_log_archive as log
+from unit.vault.raft_log import test_log_archive as log
 
 KINDS = [pytest.param(kind, marks=() if kind in ("filesystem", "s3") else pytest.mark.extra) for kind in TYPES]
 IDENTITY = x25519.Identity.generate()

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultPermissionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_objects import Cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import Cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import Connection, VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.listing import list_entries, list_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.survey import Survey

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from integration.run_ansible import Ansible, check_and_apply_twice, task
 from lab import Lab
 from lab.playbook import Playbook, take_snapshot

@@ -10,8 +10,8 @@ import re
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods import job as pod_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import IMAGE
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import job as pod_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import IMAGE
 from lab.binaries import OPENBAO, binary, identify
 from lab.lab import Lab
 from lab.playbook import Playbook

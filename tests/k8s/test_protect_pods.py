@@ -12,8 +12,8 @@ import subprocess
 from copy import copy
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.kit_record import OUTDATED
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.pods.manifest import IMAGE
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import OUTDATED
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import IMAGE
 from lab.binaries import OPENBAO, binary, identify
 from lab.lab import Lab
 from lab.playbook import Playbook

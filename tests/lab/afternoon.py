@@ -13,9 +13,9 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import take_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.job import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import take_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import SNAPSHOT_POLICY

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import hvac
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report, run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import Report, run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import snapshot_policy
 
 from .playbook import ROOT

@@ -21,7 +21,7 @@ import shlex
 import sys
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import COLLECTION
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import COLLECTION
 
 from . import rebuild
 from .holder import Holder

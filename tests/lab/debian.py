@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import find_obstacle
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.bubblewrap import find_obstacle
 
 from .cache import cache_directory, locked
 from .processes import LabError, UnavailableError

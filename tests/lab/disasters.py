@@ -17,18 +17,18 @@ from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta, timezone
 from unittest import mock
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Regions
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import assess
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.escrows import locate_escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import NEWEST
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node import download, restored_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import workspace
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection import access
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Regions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import locate_escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import access
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import download, restored_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import workspace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import own_objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection

@@ -26,7 +26,7 @@ from unittest import mock
 
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import (
     ENTRY_POINTS,
     SITE_ENTRY_POINTS,
 )

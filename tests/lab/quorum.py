@@ -10,10 +10,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import raft_data as directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.lock import lock_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.peers_json import write_peers
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import raft_data as directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import lock_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.peers_json import write_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 
 from .recovery import Recovery
 

@@ -15,15 +15,18 @@ from pathlib import Path
 from unittest import mock
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.inspection import inspect_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.raft_data import back_up_data, wait_until_closed
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import Host, Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.step import BaseStep
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.inspection import inspect_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.raft_data import (
+    back_up_data,
+    wait_until_closed,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import search_log
 
 from .playbook import Finished, Origin

@@ -15,7 +15,7 @@ import shlex
 import shutil
 
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import COLLECTION
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import COLLECTION
 
 from . import handmade
 from .cache import cache_directory, locked

@@ -25,12 +25,12 @@ from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_step
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import procedures
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine import opening
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.context import Terminal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.step import BaseStep
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.options import parse_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
 
 from .estate import SECRET
 from .playbook import Finished

@@ -17,7 +17,7 @@ import tempfile
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import read_collection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import read_collection
 
 from . import handmade
 from .binaries import server

@@ -8,8 +8,8 @@ import shutil
 import subprocess
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit import page
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import LOCK
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import page
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import LOCK
 from lab.binaries import PYTHONS, python_binary
 from lab.documented import ROOT
 

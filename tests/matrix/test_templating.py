@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import re
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import lock
 from lab import Lab
 from lab.playbook import ROOT, Playbook, make_origin
 from matrix.host import check

@@ -8,7 +8,7 @@ import re
 import shlex
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.failover import observation
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover import observation
 from lab.failover import (
     assert_switched,
     bring_up_to_date,

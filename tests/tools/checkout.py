@@ -31,7 +31,7 @@ def role_defaults(role):
             defaults[name] = int(match[1])
         elif match := re.fullmatch(r"{{ __vault_snapshot_plan\.(\w+) }}", str(value)):
             # Imported here, because this file also serves tools that run without the collection.
-            from ansible_collections.custodes.security_dr.plugins.module_utils.backup import objective
+            from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import objective
 
             defaults[name] = getattr(objective.derive_plan(None, datetime.now(UTC)), match[1])
     return defaults

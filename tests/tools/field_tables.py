@@ -15,11 +15,11 @@ import posixpath
 import re
 from enum import Enum
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.choice import Reason
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import RecoveryRecord
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.chosen import PassedOver
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import Manifest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import Passport
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.choice import Reason
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import RecoveryRecord
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.chosen import PassedOver
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Manifest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.passport import Passport
 from tools.checkout import ROOT
 
 INTERNAL = "(Internal)"

@@ -10,18 +10,18 @@ from collections import defaultdict
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import metrics as snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import pki_metrics, standby
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.directories import open_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import dead_letters
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log import metrics as raft_log
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import metrics as snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics, standby
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log import metrics as raft_log
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report import summary as recovery
 
 TIME = "2026-11-27T20:00:00Z"
 

@@ -7,67 +7,67 @@
 #   retired:   the last version of a format that the code no longer writes
 - data: "[snapshot manifest](snapshot-manifest.md), configuration snapshot"
   file: "`NAME.snap.json`"
-  constant: snapshot.manifest.FORMAT
+  constant: vault.snapshot.manifest.FORMAT
 - data: "[archived Raft log](snapshot-stores.md#the-archived-log)"
   file: "each object in `log/`"
-  constant: raft_log.segments.FORMAT
+  constant: vault.raft_log.segments.FORMAT
 - data: "restore test result"
   file: "`NAME.restore-test.snap.json`"
-  constant: snapshot.manifest.FORMAT
+  constant: vault.snapshot.manifest.FORMAT
 - data: "evidence of restore tests and proofs"
   file: "`restore-evidence.snap.json`"
-  constant: catalog.evidence.FORMAT
+  constant: vault.catalog.evidence.FORMAT
 - data: "last result of `prove_vault` 1.1"
   file: "`last-proof.snap.json`"
   retired: 1
 - data: "state of the backup"
   file: "`state.json`"
-  constant: backup.state.FORMAT
+  constant: vault.backup.state.FORMAT
 - data: "state of the restore test"
   file: "`state.json`"
-  constant: offline.restore_test.STATE_FORMAT
+  constant: vault.proof.restore_test.STATE_FORMAT
 - data: "[recovery record](recovery-record.md)"
   file: "`recovery-TIME.json`"
-  constant: recovery.report.record.RECORD_FORMAT
+  constant: vault.recovery.report.record.RECORD_FORMAT
 - data: "recovery journal"
   file: "`journal.json`"
-  constant: recovery.engine.journal_formats.JOURNAL_FORMAT
+  constant: vault.recovery.engine.journal_formats.JOURNAL_FORMAT
 - data: "[record of the active site](../guides/second-site.md)"
   file: "`/etc/custodes/site.json`"
   constant: vault_api.sites.record.FORMAT
 - data: "recovery kit"
   file: "`kit.json`"
-  constant: kit.directory.FORMAT
+  constant: vault.kit.directory.FORMAT
 - data: "[saved servers](saved-servers.md) in a kit"
   file: "`servers.json`"
-  constant: kit.servers.FORMAT
+  constant: vault.kit.servers.FORMAT
 - data: "Helm release and CronJob in a kit"
   file: "`kubernetes/namespace.json`, also for the encrypted files beside it"
-  constant: kit.namespace.FORMAT
+  constant: vault.kit.namespace.FORMAT
 - data: "[record of the kit](protection.md#the-record-of-the-kit) in a store"
   file: "`kit-record.snap.json`"
-  constant: catalog.kit_record.FORMAT
+  constant: vault.catalog.kit_record.FORMAT
 - data: "[note of a restore](backup-rules.md#after-a-recovery) on a node"
   file: "`/etc/custodes/restored.json`"
-  constant: backup.restore_note.FORMAT
+  constant: vault.backup.restore_note.FORMAT
 - data: "[receipt of a delivery test](monitoring-assessment.md#evidence-on-receivers)"
   file: "an expired silence in Alertmanager; one of another version proves nothing"
   constant: monitoring.alertmanager.receipts.FORMAT
 - data: "stores that `protect_vault` has added to an agent"
   file: "`/etc/custodes/protect_vault.json`"
-  constant: node.agent_jobs.ADDED_STORES_FORMAT
+  constant: vault.node.agent_jobs.ADDED_STORES_FORMAT
 - data: "restore marker"
   file: "`marker.json`"
-  constant: recovery.restore.marker.FORMAT
+  constant: vault.recovery.restore.marker.FORMAT
 - data: "recovery lock on a node"
   file: "`/run/vault-recovery.lock/ID`"
-  constant: node.lock.FORMAT
+  constant: vault.node.lock.FORMAT
 - data: "recovery lock in a store"
   file: "`recovery-lock-ID.snap.json`"
-  constant: snapshot.manifest.FORMAT
+  constant: vault.snapshot.manifest.FORMAT
 - data: "lost-window record"
   file: "`lost-window.json`"
-  constant: lost_window.job.FORMAT
+  constant: vault.lost_window.job.FORMAT
 - data: "[drill record](drill-record.md) and drill journal"
   file: "`drill-ID.json`, `open.json`"
   constant: drill.versions.SCHEMA_VERSION
@@ -118,9 +118,9 @@
   constant: monitoring.pods.record.FORMAT
 - data: "[proof](../guides/proof.md)"
   file: "`vault-proof.json`"
-  constant: offline.proof.run.FORMAT
+  constant: vault.proof.run.FORMAT
   is_read: false
 - data: "[assessment](assessment.md)"
   file: "`vault-assessment.json`"
-  constant: assessment.job.FORMAT
+  constant: vault.assessment.job.FORMAT
   is_read: false

@@ -11,8 +11,8 @@ import threading
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.aws_profile import resolve_profile
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.aws_profile import resolve_profile
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import Bucket
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import _find_aws_credentials
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec

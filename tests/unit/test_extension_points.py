@@ -17,9 +17,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import SECRET_OPTIONS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.base import TYPES
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.credentials import CREDENTIALS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import TYPES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.credentials import CREDENTIALS
 
 SECRETS = sorted(name for name, option in STORES_SPEC["stores"]["options"].items() if option.get("no_log"))
 
@@ -65,8 +65,8 @@ def load(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Load]:
     root = tmp_path_factory.mktemp("recipe") / "with_box"
     shutil.copytree(MODULE_UTILS, root, ignore=shutil.ignore_patterns("__pycache__"))
     (root / "stores/box.py").write_text(BOX_SOURCE)
-    replace_in_file(root / "stores/__init__.py", "from .encrypted", "from .box import BoxStore\nfrom .encrypted")
-    replace_in_file(root / "stores/__init__.py", "GcsStore, ", "GcsStore, BoxStore, ")
+    replace_in_file(root / "vault/stores/__init__.py", "from .encrypted", "from .box import BoxStore\nfrom .encrypted")
+    replace_in_file(root / "vault/stores/__init__.py", "GcsStore, ", "GcsStore, BoxStore, ")
     replace_in_file(root / "base/secret_patterns.py", '"sas_token"', '"sas_token", "box_password", "box_token"')
     with pytest.MonkeyPatch.context() as patch:
         patch.syspath_prepend(root.parent)

@@ -29,9 +29,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import PortForward
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3 import S3Store
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import timestamp
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import unseal

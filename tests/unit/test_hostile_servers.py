@@ -18,9 +18,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs import b
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import origin_query as origin
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.step_ca import StepCa
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import origin_query as origin
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import Bucket
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from unit.notify.deliveries import World

@@ -23,19 +23,19 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import deadline, transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.spool import Spool
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.certificate import loopback_certificate
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import Endpoint, fetch_peer_chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import new_login as login
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import new_login as login
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.certificate import loopback_certificate
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes import cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from OpenSSL import SSL
 from unit.closed_port import CLOSED
-from unit.recovery import test_preflight as recovery
-from unit.recovery import test_quorum_preflight as quorum
 from unit.test_hostile_responses import answer
 from unit.test_hostile_servers import CLIENTS, MIB, serve
+from unit.vault.recovery import test_preflight as recovery
+from unit.vault.recovery import test_quorum_preflight as quorum
 
 pytestmark = pytest.mark.usefixtures("clean")
 

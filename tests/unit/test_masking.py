@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit import secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.content import COLLECTION
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.location import MARKER
-from ansible_collections.custodes.security_dr.plugins.module_utils.kit.masking import describe_masking
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import COLLECTION
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import MARKER
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.masking import describe_masking
 from unit.planted_secrets import MODULES, read_spec
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -10,16 +10,16 @@ Alertmanager. The path of the inventory was replaced. Today's facts are simulate
 import json
 from unittest.mock import MagicMock
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.forms import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.outcomes import (
     UNKNOWN,
     Outcome,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
 from lab.reports import as_words
 from tools.checkout import ROOT
-from unit.assessment.test_assessment import DAY, assess, issuer_until
+from unit.vault.assessment.test_assessment import DAY, assess, issuer_until
 
 SAMPLES = ROOT / "tests/released/32a75d5d"
 

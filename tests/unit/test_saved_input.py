@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from lab.pki import Authority
-from unit.recovery.test_settings import read
+from unit.vault.recovery.test_settings import read
 
 
 @pytest.fixture(params=["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])

@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install 
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     describe_exposed_urls,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.escrow_migration import EscrowNode
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow_migration import EscrowNode
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.failures import describe_proxy
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import hide_in_server_error

@@ -38,7 +38,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.redactio
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import mask_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import Bucket, make_client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import Bucket, make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.failures import from_response
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import _find_aws_credentials

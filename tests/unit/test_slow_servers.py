@@ -15,9 +15,9 @@ import pytest
 import urllib3
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import deadline, kubernetes_api
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.checks import check_kms
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.origin_query import query_nodes
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.checks import check_kms
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 

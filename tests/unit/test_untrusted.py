@@ -17,11 +17,9 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import state
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import DataError, load_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.listing import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
@@ -30,15 +28,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import certificates, endpoints, spire, step_ca
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store, s3_client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import state
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store, s3_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import client as vault_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.secrets import check_secret
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import read_cluster
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from unit.backup.world import NOW, MemoryStore
 from unit.monitoring.test_watchdog_job import make_config
+from unit.vault.backup.world import NOW, MemoryStore
 from unit.vault_api.fake import HEALTH, OTHER, SEAL, URL, FakeVault, node
 
 PLUGINS = Path(__file__).parents[2] / "plugins"

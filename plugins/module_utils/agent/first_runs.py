@@ -15,8 +15,8 @@ from ..base.files import write_json
 from ..base.journal import read_last_run
 from ..base.paths import remove_file
 from ..base.untrusted import load_json
-from ..node.agent_messages import SKIPPED
-from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND, RESTORE_TEST_REQUEST
+from ..vault.node.agent_messages import SKIPPED
+from ..vault.node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND, RESTORE_TEST_REQUEST
 from .program import AGENT
 from .service import CommandRunner
 

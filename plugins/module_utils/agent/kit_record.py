@@ -20,7 +20,7 @@ from .snapshot import CONFIG, FAILED, OK
 if TYPE_CHECKING:
     import argparse
 
-    from ..catalog.kit_record import KitRecord
+    from ..vault.catalog.kit_record import KitRecord
 
 _REQUEST = {
     "cluster_id": str,
@@ -53,9 +53,9 @@ class RecordKit:
         The further field ``former_stores`` has the stores that get the note of a move.
         """
         enable_site_packages()
-        from ..backup.settings import Settings  # noqa: PLC0415
         from ..base.untrusted import DataError, load_json  # noqa: PLC0415
-        from ..catalog.kit_record import describe_kit, write_everywhere  # noqa: PLC0415 - detection runs without hvac
+        from ..vault.backup.settings import Settings  # noqa: PLC0415
+        from ..vault.catalog.kit_record import describe_kit, write_everywhere  # noqa: PLC0415 - detection runs without hvac
 
         config = read_config(options.config, environ)
         config.pop("heartbeat", None)
@@ -81,8 +81,8 @@ class RecordKit:
 
 
 def _leave_notes(former: list[dict[str, Any]], record: KitRecord, moved_to: list[str]) -> list[str]:
-    from ..catalog.kit_record import explain_missing_note, leave_note  # noqa: PLC0415
-    from ..stores.identity import identify  # noqa: PLC0415
+    from ..vault.catalog.kit_record import explain_missing_note, leave_note  # noqa: PLC0415
+    from ..vault.stores.identity import identify  # noqa: PLC0415
 
     warnings = []
     for store in former:

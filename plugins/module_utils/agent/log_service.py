@@ -11,9 +11,9 @@ from typing import Any
 from ..base.errors import ServiceError
 from ..base.owned_files import put
 from ..base.paths import discard_tree
-from ..node.agent_units import name_raft_log_service
-from ..raft_log import metrics
-from ..raft_log.status import Mailbox
+from ..vault.node.agent_units import name_raft_log_service
+from ..vault.raft_log import metrics
+from ..vault.raft_log.status import Mailbox
 from .desired_state import UNITS_DIRECTORY, Host
 from .service import CommandRunner
 

@@ -21,7 +21,7 @@ from .snapshot import CONFIG, FAILED, OK
 if TYPE_CHECKING:
     import argparse
 
-    from ..raft_log.status import Mailbox
+    from ..vault.raft_log.status import Mailbox
 
 START_SECONDS = 20
 
@@ -45,8 +45,8 @@ class RaftLog:
         enable_site_packages()
         # Each command imports its own dependencies: detection must run without hvac.
         from ..base.run_lock import locked  # noqa: PLC0415
-        from ..raft_log.service import Service  # noqa: PLC0415
-        from ..raft_log.status import Mailbox  # noqa: PLC0415
+        from ..vault.raft_log.service import Service  # noqa: PLC0415
+        from ..vault.raft_log.status import Mailbox  # noqa: PLC0415
         from .raft_log_node import OwnNode  # noqa: PLC0415
 
         def report(message: str) -> None:
@@ -94,7 +94,7 @@ def _is_deleted(path: str) -> bool:
 
 
 def _prove(mailbox: Mailbox, out: TextIO) -> int:
-    from ..raft_log.proof import Outcome, wait_until  # noqa: PLC0415
+    from ..vault.raft_log.proof import Outcome, wait_until  # noqa: PLC0415
 
     wait_until(lambda: not mailbox.find_silence(time.time()), START_SECONDS)
     try:

@@ -18,7 +18,7 @@ from .config import enable_site_packages, read_config
 if TYPE_CHECKING:
     import argparse
 
-    from ..offline.restore_test import Report
+    from ..vault.proof.restore_test import Report
 
 CONFIG = "/etc/custodes/restore-test.json"
 
@@ -50,9 +50,9 @@ class RestoreTest:
     def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
-        from ..node.agent_messages import SKIPPED  # noqa: PLC0415
-        from ..offline import restore_test  # noqa: PLC0415
-        from ..stores.options import parse_stores  # noqa: PLC0415
+        from ..vault.node.agent_messages import SKIPPED  # noqa: PLC0415
+        from ..vault.proof import restore_test  # noqa: PLC0415
+        from ..vault.stores.options import parse_stores  # noqa: PLC0415
 
         config = read_config(options.config, environ)
         try:
@@ -67,13 +67,13 @@ class RestoreTest:
                 restore_test.retire(settings)
                 return OK
             if options.list_escrows:
-                from ..catalog.escrow_report import report_escrows  # noqa: PLC0415
+                from ..vault.catalog.escrow_report import report_escrows  # noqa: PLC0415
 
                 store = parse_stores(config["stores"], "stores")[0]
                 out.write(json.dumps(report_escrows(store)) + "\n")
                 return OK
             if options.escrow:
-                from ..offline.host_escrow import make_escrow  # noqa: PLC0415
+                from ..vault.proof.host_escrow import make_escrow  # noqa: PLC0415
 
                 # The request has key shares, which must not be arguments.
                 store = parse_stores(config["stores"], "stores")[0]

@@ -35,7 +35,7 @@ class ServerFiles:
     @staticmethod
     def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
         """Print the result as JSON. Return the exit code. Raises ConfigError."""
-        from ..base.streams import open_large  # noqa: PLC0415 - detection must start quickly
+        from ..vault.streams import open_large  # noqa: PLC0415 - detection must start quickly
 
         enable_site_packages()
         config = read_config(options.config, environ)
@@ -55,9 +55,9 @@ class ServerFiles:
 def _upload(
     config: Mapping[str, Any], files: Mapping[str, IO[bytes]], paths: Mapping[str, str], options: argparse.Namespace
 ) -> dict[str, object]:
-    from ..backup.server_files import iter_exposures, upload  # noqa: PLC0415 - detection must start quickly
     from ..base.redaction import Redactor  # noqa: PLC0415
-    from ..stores.options import parse_stores  # noqa: PLC0415
+    from ..vault.backup.server_files import iter_exposures, upload  # noqa: PLC0415 - detection must start quickly
+    from ..vault.stores.options import parse_stores  # noqa: PLC0415
 
     changed, stored = False, set()
     notes: list[str] = []

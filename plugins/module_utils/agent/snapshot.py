@@ -21,8 +21,8 @@ from .config import enable_site_packages, read_config, switch_to_directory_owner
 if TYPE_CHECKING:
     import argparse
 
-    from ..backup.job import Report
-    from ..backup.settings import Settings
+    from ..vault.backup.job import Report
+    from ..vault.backup.settings import Settings
 
 CONFIG = "/etc/custodes/snapshot.json"
 
@@ -67,7 +67,7 @@ class Snapshot:
     @staticmethod
     def back_up(config: Mapping[str, Any], environ: Mapping[str, str]) -> Report:
         """Run the backup job."""
-        from ..backup import job  # noqa: PLC0415
+        from ..vault.backup import job  # noqa: PLC0415
 
         return job.run_job(config, environ)
 
@@ -87,9 +87,9 @@ class Snapshot:
             return snapshot_tools.run(options, environ, out)
         if options.store:
             raise ConfigError("--store is only for list, verify, fetch and diff. A backup uses the configured stores.")
-        from ..backup.restore_schedule import check_schedule  # noqa: PLC0415
-        from ..backup.settings import Settings  # noqa: PLC0415
         from ..notify import heartbeat  # noqa: PLC0415
+        from ..vault.backup.restore_schedule import check_schedule  # noqa: PLC0415
+        from ..vault.backup.settings import Settings  # noqa: PLC0415
         from ..vault_api.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
 
         if HVAC_IMPORT_ERROR is not None:
@@ -140,7 +140,7 @@ class Snapshot:
 
 def _check_login(settings: Settings) -> None:
     """Unlike a backup, this also logs in on a standby. Raises ConfigError."""
-    from ..node.agent_messages import LOGIN_FAILED  # noqa: PLC0415
+    from ..vault.node.agent_messages import LOGIN_FAILED  # noqa: PLC0415
     from ..vault_api.login import auth  # noqa: PLC0415
     from ..vault_api.login.refusals import find_token_refusal  # noqa: PLC0415
 
@@ -154,7 +154,7 @@ def _check_login(settings: Settings) -> None:
 
 def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
     """Write the recovery kit, and return the next steps for the operator. Raises ConfigError."""
-    from ..backup.recovery_kit import write_kit  # noqa: PLC0415
+    from ..vault.backup.recovery_kit import write_kit  # noqa: PLC0415
 
     try:
         warnings = write_kit(directory, vault, destinations)

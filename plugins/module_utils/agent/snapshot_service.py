@@ -14,15 +14,15 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
-from ..backup.state import STATE
 from ..base.errors import FileError, ServiceError
 from ..base.files import read_json
 from ..base.journal import read_last_run
 from ..base.service_paths import Permissions, ensure_directory
-from ..node.agent_environment import INTERPRETER
-from ..node.agent_jobs import SnapshotJob
-from ..node.agent_messages import LOGIN_FAILED
-from ..node.agent_units import SNAPSHOT_USER, name_raft_log_service
+from ..vault.backup.state import STATE
+from ..vault.node.agent_environment import INTERPRETER
+from ..vault.node.agent_jobs import SnapshotJob
+from ..vault.node.agent_messages import LOGIN_FAILED
+from ..vault.node.agent_units import SNAPSHOT_USER, name_raft_log_service
 from ..vault_api.sites.record import STAGE_DIRECTORY
 from .desired_state import DesiredState, File
 from .log_service import remove_log_service

@@ -17,17 +17,17 @@ from ..base.errors import ConfigError, CustodesError, StoreError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
-from ..catalog import diff
-from ..catalog.choice import CANDIDATES
-from ..catalog.fetch import FetchResult, describe_foreign, fetch
-from ..catalog.listing import summarize_stores
-from ..catalog.request import LATEST, PREVIOUS, Request
-from ..catalog.retrieval import fetch_state
-from ..snapshot.names import cluster_in_name
-from ..stores import open_store
-from ..stores.base import Store
-from ..stores.metered import MeteredStore
-from ..stores.options import is_url, locate_snapshot, parse_store, parse_stores
+from ..vault.catalog import diff
+from ..vault.catalog.choice import CANDIDATES
+from ..vault.catalog.fetch import FetchResult, describe_foreign, fetch
+from ..vault.catalog.listing import summarize_stores
+from ..vault.catalog.request import LATEST, PREVIOUS, Request
+from ..vault.catalog.retrieval import fetch_state
+from ..vault.snapshot.names import cluster_in_name
+from ..vault.stores import open_store
+from ..vault.stores.base import Store
+from ..vault.stores.metered import MeteredStore
+from ..vault.stores.options import is_url, locate_snapshot, parse_store, parse_stores
 from .config import read_config
 
 Result = tuple[dict[str, Any], list[str]]

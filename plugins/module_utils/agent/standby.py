@@ -18,7 +18,7 @@ from .snapshot import CONFIG, FAILED, OK, Snapshot
 if TYPE_CHECKING:
     import argparse
 
-    from ..backup.job import Report
+    from ..vault.backup.job import Report
 
 _ARCHIVE_START_SECONDS = 300
 
@@ -29,8 +29,8 @@ class HostSnapshot(Snapshot):
     @staticmethod
     def back_up(config: Mapping[str, Any], environ: Mapping[str, str]) -> Report:
         """Run the backup job for this host's site. Wait for a snapshot with which the log archive begins a chain."""
-        from ..backup import job  # noqa: PLC0415 - detection must run without hvac
-        from ..backup.own_site import OwnSite  # noqa: PLC0415
+        from ..vault.backup import job  # noqa: PLC0415 - detection must run without hvac
+        from ..vault.backup.own_site import OwnSite  # noqa: PLC0415
 
         deadline = time.monotonic() + (_ARCHIVE_START_SECONDS if config.get("raft_log") else 0)
         while True:
@@ -42,7 +42,7 @@ class HostSnapshot(Snapshot):
     @staticmethod
     def check_archive(config: Mapping[str, Any], path: str) -> str | None:
         """Return the problem of the log archive, if the configuration at `path` has one."""
-        from ..raft_log.status import Mailbox  # noqa: PLC0415
+        from ..vault.raft_log.status import Mailbox  # noqa: PLC0415
 
         if not config.get("raft_log"):
             return None
@@ -66,7 +66,7 @@ class Standby:
     def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
-        from ..backup.standby import run_standby  # noqa: PLC0415 - detection must run without hvac
+        from ..vault.backup.standby import run_standby  # noqa: PLC0415 - detection must run without hvac
 
         config = read_config(options.config, environ)
         switch_to_directory_owner(config.get("state_directory"))

@@ -124,9 +124,9 @@ def pack_pod_libraries(files: Mapping[str, bytes]) -> dict[str, bytes]:
 
 def _read_for_pod(read: FileReader, path: str) -> bytes:
     """A pod archives no Raft log, and has no room for that code."""
-    if path.startswith(("raft_log/", "backup/log_", "catalog/log_", "catalog/roll_forward.py")):
+    if path.startswith(("vault/raft_log/", "vault/backup/log_", "vault/catalog/log_", "vault/catalog/roll_forward.py")):
         raise FileNotFoundError(path)
-    if path == "catalog/edition.py":
+    if path == "vault/catalog/edition.py":
         return b"READS_LOG = False\n"
     return read(path)
 

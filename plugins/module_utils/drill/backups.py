@@ -9,17 +9,17 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timezone
 from typing import Any
 
-from ..assessment.facts import Log
-from ..assessment.log_status import observe_log
-from ..backup.schedule import DEFAULT_RPO
 from ..base.errors import CustodesError
-from ..catalog.choice import CANDIDATES
-from ..catalog.evidence import read_tallies, summarize_found
-from ..catalog.fetch import FetchResult, preview
-from ..catalog.tallies import merge_counts, sum_by_quarter
-from ..raft_log.archive import open_archive
-from ..stores import open_store
-from ..stores.base import Store
+from ..vault.assessment.facts import Log
+from ..vault.assessment.log_status import observe_log
+from ..vault.backup.schedule import DEFAULT_RPO
+from ..vault.catalog.choice import CANDIDATES
+from ..vault.catalog.evidence import read_tallies, summarize_found
+from ..vault.catalog.fetch import FetchResult, preview
+from ..vault.catalog.tallies import merge_counts, sum_by_quarter
+from ..vault.raft_log.archive import open_archive
+from ..vault.stores import open_store
+from ..vault.stores.base import Store
 from .fields import Backups
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from ..catalog.tallies import name_quarter
+from ..vault.catalog.tallies import name_quarter
 from .data_loss import MET, judge_loss
 from .fields import ACCEPTED, DELIVERY, ISOLATED_NODE, RESTORED_ON, DrillRecord, Part
 

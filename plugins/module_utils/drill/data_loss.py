@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ..assessment.log_status import MAX_SILENCE
+from ..vault.assessment.log_status import MAX_SILENCE
 from .fields import DrillRecord
 
 MET, MISSED, UNKNOWN = "met", "missed", "not known"

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Optional
 
 from ..base.errors import DrillError, FileError
-from ..node.check_results import NOT_CHECKED
-from ..recovery.engine.journal import Journal
+from ..vault.node.check_results import NOT_CHECKED
+from ..vault.recovery.engine.journal import Journal
 from ..vault_api.sites.record import choose_newest
 from .part import result_from_failure
 from .procedure import Code, Step

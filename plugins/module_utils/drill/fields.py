@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any, TypedDict
 
-from ..catalog.tallies import Counts
+from ..vault.catalog.tallies import Counts
 
 RESTORED_ON, ISOLATED_NODE = "restored_on", "isolated_node"
 """A measurement of the Vault part, and its value if the drill has no DR cluster."""

@@ -6,8 +6,8 @@
 from __future__ import annotations
 
 from ..base.errors import DrillError
-from ..catalog.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
-from ..offline.proof.checks import FAILED, NOT_TESTED, PROVEN
+from ..vault.catalog.proven import ESCROW, LOGIN, RESTORE, SECRET, SHARES
+from ..vault.proof.checks import FAILED, NOT_TESTED, PROVEN
 from . import vault_steps
 from .fields import ISOLATED_NODE, RESTORED_ON
 from .procedure import Step

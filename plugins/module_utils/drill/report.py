@@ -18,7 +18,7 @@ from ..base.errors import DrillError
 from ..base.page import Page, svg_markup
 from ..base.text import escape_markdown, markdown_row
 from ..base.times import to_unix_time
-from ..catalog.tallies import merge_counts, name_quarter
+from ..vault.catalog.tallies import merge_counts, name_quarter
 from . import earlier
 from .coverage import ALL_LABELS, PART_LABELS, Quarter, find_last_quarter, get_label, group_by_quarter, name_limit
 from .data_loss import MISSED, judge_loss

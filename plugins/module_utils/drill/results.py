@@ -12,8 +12,8 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from ..catalog import passed_over
-from ..recovery.report.record import RecoveryRecord
+from ..vault.catalog import passed_over
+from ..vault.recovery.report.record import RecoveryRecord
 
 Result = dict[str, Any]
 """Measured value, measurements, evidence and findings of a drill part."""

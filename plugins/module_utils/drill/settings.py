@@ -14,8 +14,8 @@ from typing import Any
 from ..base.errors import DrillError
 from ..base.times import normalize_time, parse_exact_time
 from ..base.user import user_name
-from ..catalog.request import LATEST
 from ..net.addresses import normalize_address
+from ..vault.catalog.request import LATEST
 from ..vault_api.nodes.addresses import spelled_as
 
 Json = dict[str, Any]

@@ -17,9 +17,9 @@ from ..base.errors import CustodesError, DrillError
 from ..base.files import explain
 from ..base.untrusted import load_json
 from ..net import transport
-from ..node.listeners import Listener, list_tcp_listeners
-from ..node.server_config import read_configuration
-from ..node.server_process import ServerProcess, find_server, run_as_server
+from ..vault.node.listeners import Listener, list_tcp_listeners
+from ..vault.node.server_config import read_configuration
+from ..vault.node.server_process import ServerProcess, find_server, run_as_server
 from ..vault_api.configuration import list_config_paths
 from .seal_safety import SEAL_STATUS, why_stays_sealed
 from .units import list_processes, read_control_group

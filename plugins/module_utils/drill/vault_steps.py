@@ -17,9 +17,9 @@ from ..base.files import explain, new_file, read_json, read_regular, write_json
 from ..base.paths import remove_file
 from ..base.playbook_lock import current_holder
 from ..base.untrusted import MAX_BYTES
-from ..recovery.engine.cluster_lock import lock_cluster
-from ..recovery.engine.journal import INIT_FILE, Journal
-from ..recovery.restore.plan import INITIALIZE
+from ..vault.recovery.engine.cluster_lock import lock_cluster
+from ..vault.recovery.engine.journal import INIT_FILE, Journal
+from ..vault.recovery.restore.plan import INITIALIZE
 from .dr_cluster import STATE_FILE, Node, State, list_drill_clusters, may_wipe, read_state
 from .procedure import Code, Step
 from .results import vault_result

@@ -20,7 +20,7 @@ Group = TypeVar("Group", bound="Settings")
 
 
 class Kept(Flag):
-    """The places that remember a setting for the next run. See protection/merge.py."""
+    """The places that remember a setting for the next run. See vault/protection/merge.py."""
 
     NOWHERE = 0
     CONFIG = auto()

@@ -1,5 +1,5 @@
 ---
-# The options of the procedure. plugins/module_utils/recovery/engine/settings.py has their types, and the default for `none`.
+# The options of the procedure. plugins/module_utils/vault/recovery/engine/settings.py has their types, and the default for `none`.
 __vault_quorum_options: >-
   {{ lookup('custodes.security_dr._recovery_options', *__vault_quorum_shared) | combine({
     'quorum': true,

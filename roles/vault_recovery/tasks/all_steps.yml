@@ -1,5 +1,5 @@
 ---
-# The play has localhost first. The procedure's decide.py in plugins/module_utils/recovery has the order of the steps.
+# The play has localhost first. The procedure's decide.py in plugins/module_utils/vault/recovery has the order of the steps.
 - name: Run a procedure to its end
   block:
     - name: Check the settings

@@ -1,5 +1,5 @@
 ---
-# The options of the procedure. plugins/module_utils/recovery/engine/settings.py has their types.
+# The options of the procedure. plugins/module_utils/vault/recovery/engine/settings.py has their types.
 __vault_recovery_options: "{{ lookup('custodes.security_dr._recovery_options') | combine(__vault_recovery_run) }}"
 __vault_recovery_run:
   replaces_node: "{{ __vault_recovery_replaces_node | default(false) }}"

@@ -1,5 +1,5 @@
 ---
-# The roles vault_canary and vault_restore_test also run these tasks. __vault_snapshot_needs has the Packages of protection/work.py.
+# The roles vault_canary and vault_restore_test also run these tasks. __vault_snapshot_needs has the Packages of vault/protection/work.py.
 - name: Gather the operating system family if the play has not gathered it
   ansible.builtin.setup:
     gather_subset: [min]

@@ -5,7 +5,7 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.removal import remove_agent
-from unit.kit.test_kit import plant, read_all
+from unit.vault.kit.test_kit import plant, read_all
 
 SHARED = {"usr/local/bin/custodes": "", "opt/custodes/venv/bin/python": "", "etc/custodes/vault-ca.pem": ""}
 OWN = {

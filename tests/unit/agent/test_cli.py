@@ -16,8 +16,8 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import job
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import Report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import Report
 
 SNAPSHOT = {"name": "prod-20261124T020000Z.snap", "size": 4096, "index": 77, "key_counts": {"logical": 5, "sys": 3}}
 

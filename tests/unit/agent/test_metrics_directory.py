@@ -17,9 +17,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.exporter
 from tools.checkout import ROOT
 from unit.agent.fake_host import SERVICE, UNITS, FakeHost
 from unit.detection.tree import Tree
-from unit.protection import estate as simulation
-from unit.protection.test_agent_settings import build_job
-from unit.protection.test_later_runs import KEY
+from unit.vault.protection import estate as simulation
+from unit.vault.protection.test_agent_settings import build_job
+from unit.vault.protection.test_later_runs import KEY
 
 COMMUNITY = "/var/lib/node_exporter"
 FIRST = {"vault_store": "s3://backups/prod", "vault_store_credentials": KEY}

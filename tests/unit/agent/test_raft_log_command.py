@@ -11,10 +11,15 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, raft_log, raft_log_node, snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import job, own_site, restore_note, state
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import BusyError, SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.status import Mailbox
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import (
+    job,
+    own_site,
+    restore_note,
+    state,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.status import Mailbox
 from unit.closed_port import CLOSED
 
 

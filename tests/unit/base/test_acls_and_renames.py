@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     ConfigFiles,
     serialize_config,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.raft_data import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.raft_data import (
     back_up_data,
     delete,
     inspect_data,

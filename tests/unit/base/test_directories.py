@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.directories import open_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import raft_data as raft
-from ansible_collections.custodes.security_dr.plugins.module_utils.node.peers_json import write_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import raft_data as raft
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.peers_json import write_peers
 
 VAULT, MALLORY = 65534, 65533
 

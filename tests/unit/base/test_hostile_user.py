@@ -31,9 +31,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import append_to_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import temporary_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import JOURNAL_FILE, Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import (
+    JOURNAL_FILE,
+    Journal,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import temporary_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.filesystem import FilesystemStore
 from unit.local_attacker import run_as
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")]

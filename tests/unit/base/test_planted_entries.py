@@ -18,7 +18,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base import d
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore.observation import _read_root_token
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.observation import (
+    _read_root_token,
+)
 from unit.local_attacker import UID, Attacker, start_attacker
 from unit.modules.runner import Runner
 

@@ -17,11 +17,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_markdown
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import summary as report
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.restore import risks
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report import summary as report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import risks
 from lab.drill_records import sample_records
 from markdown_it import MarkdownIt
-from unit.recovery.test_report import make_record
+from unit.vault.recovery.test_report import make_record
 
 HOSTILE = "\x1b[2J\x9b\u202e\ud800`<b>|![a](//b) ~~c~~ *d* &rlm;\r\n\n# e"
 PARSER = MarkdownIt("commonmark").enable(["table", "strikethrough"])

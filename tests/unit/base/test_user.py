@@ -12,14 +12,14 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.user import user_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.builder import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import (
     RunResult,
     build_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report.record import FAILED
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import taken_by
-from unit.backup.world import NOW
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import FAILED
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import taken_by
+from unit.vault.backup.world import NOW
 
 
 def test_user_with_a_name() -> None:

@@ -8,14 +8,6 @@ from functools import partial
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.drill_record import _verify
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.evidence import add_trial, read_tallies
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.proven import (
-    PROOF,
-    RESTORE,
-    RESTORE_TEST,
-    make_trial,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.tallies import MAX_TALLIES, sum_by_quarter
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import backups, chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.coverage import PART_LABELS
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.data_loss import judge_loss
@@ -25,10 +17,21 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report 
     render_html,
     render_markdown,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
-from unit.assessment.test_log_archive import NOW, Shipped
-from unit.catalog.test_proven import STAGING, snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.evidence import add_trial, read_tallies
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.proven import (
+    PROOF,
+    RESTORE,
+    RESTORE_TEST,
+    make_trial,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.tallies import (
+    MAX_TALLIES,
+    sum_by_quarter,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from unit.drill.test_report import VALIDATOR, Page, collapse_whitespace
+from unit.vault.assessment.test_log_archive import NOW, Shipped
+from unit.vault.catalog.test_proven import STAGING, snapshot
 
 BACKUPS = {
     "rpo_objective_seconds": 60,

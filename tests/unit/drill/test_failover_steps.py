@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report, steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step, decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
 from unit.drill.samples import NOW, running
 

@@ -24,8 +24,8 @@ from ansible_collections.custodes.security_dr.plugins.doc_fragments import (
     store,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils import module as glue
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.engine.settings import AUTH_OPTIONS
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import STORES_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import AUTH_OPTIONS
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import SOURCES
 from tools.checkout import role_defaults
 from unit.modules.runner import PACKAGE, Spec, accepted_options, documented_options

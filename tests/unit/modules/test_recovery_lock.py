@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.node import lock as node_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import lock as node_lock
 from unit.modules.runner import Runner
 
 ALICE = {"id": "1", "user": "alice"}

@@ -9,17 +9,17 @@ from unittest.mock import patch
 import pytest
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.stores import FilterModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import retention
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog import fetch
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.lost_window import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.secrets_compare import Selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.auth import find_token
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import _read_admin
 from lab import archives
 from unit.modules.runner import Runner, for_vault
-from unit.recovery.test_settings import read
+from unit.vault.recovery.test_settings import read
 from unit.vault_api.fake import URL, errors, node
 
 TIME = datetime(2026, 12, 29, 18, 9, tzinfo=timezone.utc)

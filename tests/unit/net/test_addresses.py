@@ -8,7 +8,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.addresses import spelled_as
-from unit.recovery.test_settings import read
+from unit.vault.recovery.test_settings import read
 
 NODE = "https://vault-1:8200"
 PAGES = ["/ui", "/ui/", "/ui/vault/secrets?namespace=a", "/ui/vault/auth?with=token#x", "/v1", "/v1/", "/v1/sys/health"]

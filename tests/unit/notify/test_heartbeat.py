@@ -14,10 +14,10 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, desired_state, snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import job
 from lab.receiver import CLOSE, HANG, Receiver
 
 

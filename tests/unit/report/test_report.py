@@ -6,13 +6,13 @@
 from dataclasses import replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.facts import Voters
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.report import SCALE, build_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Evidence, Row, Section
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.repeats import share_causes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Voters
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.report import SCALE, build_report
 from lab.reports import as_text, as_words
-from unit.assessment.test_assessment import NOTHING, assess, store
+from unit.vault.assessment.test_assessment import NOTHING, assess, store
 
 
 @pytest.mark.parametrize("evidence", [Evidence("It was seen."), Evidence(" ", "all nodes")])

@@ -4,11 +4,11 @@
 """Two names for one value differ."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.estate import Estate
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment.job import conclude
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.estate import Estate
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_input import list_unread
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts, iter_unused
-from unit.assessment.test_assessment import BUCKET, CLUSTER, NOW, STORE
+from unit.vault.assessment.test_assessment import BUCKET, CLUSTER, NOW, STORE
 
 OURS, OTHER = "s3://backups/prod", "s3://other/prod"
 STORES = {"vault_store": OURS, "vault_recovery_store": OTHER}

@@ -6,9 +6,9 @@
 import pytest
 from ansible.parsing.splitter import parse_kv
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
 
 REGISTRY = load_registry()

@@ -7,13 +7,13 @@ import re
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.assessment import settings as of_vault
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import settings as of_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import (
     settings as of_monitoring,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.protection.settings import RunSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.synonyms import list_orders
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import settings as of_vault
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import RunSettings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
 from tools.checkout import ROOT
 from tools.read_variables import list_names

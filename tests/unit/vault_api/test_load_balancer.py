@@ -6,8 +6,11 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.download import SNAPSHOT_API, take_snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultApiError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import (
+    SNAPSHOT_API,
+    take_snapshot,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.join import join_empty_nodes
 from lab import archives
 from unit.vault_api.fake import OTHER, URL, errors, node, refused

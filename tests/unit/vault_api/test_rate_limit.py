@@ -11,7 +11,7 @@ from threading import current_thread, main_thread
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError, VaultRateLimitError
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores.s3_client import make_client
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.cluster import wait_for

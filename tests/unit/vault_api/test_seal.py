@@ -4,7 +4,7 @@
 """The options, the hosts and the files of a seal, as the wrappers of go-kms-wrapping read them."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.sandbox import list_needed_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.bubblewrap import list_needed_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.seal import METADATA_SERVICE, Seal
 
 ARN = "arn:aws:kms:eu-north-1:111122223333:key/1"

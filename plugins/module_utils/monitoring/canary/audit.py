@@ -11,9 +11,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any
 
-from ...lost_window.entries import CutLineError, is_raw, parse_entry
-from ...lost_window.sources import Source
 from ...net.deadline import run_within
+from ...vault.lost_window.entries import CutLineError, is_raw, parse_entry
+from ...vault.lost_window.sources import Source
 
 SECONDS = 10.0
 """Time limit for all backends."""

@@ -12,8 +12,8 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ...base.errors import ConfigError
-from ...lost_window.sources import Source, build_sources
 from ...notify import heartbeat
+from ...vault.lost_window.sources import Source, build_sources
 from ...vault_api.connection import Connection
 from ...vault_api.login import auth
 from ...vault_api.mounts.audit import CANARY

@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
     parse_key_shares,
 )
 from ansible_collections.custodes.security_dr.plugins.modules import vault_unseal
-from unit.recovery.test_settings import read
+from unit.vault.recovery.test_settings import read
 
 RAW = [hashlib.sha256(bytes([number])).digest() + bytes([number]) for number in (1, 2, 3)]
 SHARES = [base64.b64encode(raw).decode() for raw in RAW]

@@ -1,0 +1,104 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read a cluster's dependencies for the manifest. They come from the API, because the snapshot stores them encrypted.
+
+Source: Vault's API documentation. docs/reference/snapshot-manifest.md describes the fields.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Any
+from urllib.parse import urlsplit
+
+from ...base.errors import VaultError
+from ...base.times import parse_time
+from ...base.untrusted import MAX_ITEMS, sanitize
+from ...vault_api.mounts.audit import MARKER
+from ...vault_api.survey import Survey
+from ..snapshot.manifest import DEPENDENCIES
+from ..snapshot.passport import Passport, is_root_lease_path, secret_leases
+
+LEASE_SAMPLE = 20
+"""Number of leases per path whose expiry time is recorded. Each lease requires one request."""
+
+_MAX_SECTION_BYTES = 48 * 1024
+"""Size limit for one section, which keeps the manifest below its maximum size."""
+
+
+def read_dependencies(survey: Survey, passport: Passport, recovery_role: str | None = None) -> dict[str, Any]:
+    """Return the fields of `manifest.DEPENDENCIES`. Errors are not raised, but recorded in ``unreadable``.
+
+    Args:
+        survey: access to the leader.
+        passport: passport of the snapshot, which names its plugins, quotas and lease paths.
+        recovery_role: path of the AppRole used to log in during a recovery, such as ``auth/approle/role/recovery``.
+    """
+    readers: dict[str, Callable[[], object]] = {
+        "audit_devices": lambda: [_describe_device(survey, *item) for item in survey.read("sys/audit").items()],
+        "plugins": lambda: _read_plugins(survey) if passport["plugins"] else [],
+        "mounts": survey.mounts,
+        "quotas": lambda: [survey.read(f"sys/quotas/rate-limit/{name}") for name in passport["quotas"]],
+        "recovery_login": lambda: read_login(survey, recovery_role) if recovery_role else {},
+        "lease_expiry": lambda: {
+            path: _read_expiry(survey, path) for path in filter(is_root_lease_path, secret_leases(passport))
+        },
+    }
+    sections: dict[str, Any] = {"unreadable": {}}
+    for name, read in readers.items():
+        try:
+            section = sanitize(read(), DEPENDENCIES[name])
+        # An unexpected response must not fail the backup.
+        except (VaultError, LookupError, TypeError, AttributeError, ValueError) as error:
+            sections["unreadable"][name] = str(error)
+            continue
+        too_large = len(json.dumps(section)) > _MAX_SECTION_BYTES
+        if too_large or len(section) >= MAX_ITEMS:
+            sections["unreadable"][name] = "There are too many entries to record all of them."
+        sections[name] = None if too_large else section
+    return dict(sanitize(sections, DEPENDENCIES))
+
+
+def _describe_device(survey: Survey, path: str, device: Mapping[str, Any]) -> dict[str, Any]:
+    options = dict(device.get("options") or {})
+    if options.get("uri"):
+        # The rest of an HTTP device's URI may contain a secret.
+        uri = urlsplit(options["uri"])
+        options["address"] = f"{uri.hostname}:{uri.port or (443 if uri.scheme == 'https' else 80)}"
+    # The policy of an older installation does not allow this request.
+    with suppress(VaultError):
+        options["marker_hash"] = survey.write(f"sys/audit-hash/{path.rstrip('/')}", input=MARKER).get("hash")
+    # `path` is the old name of the option file_path.
+    return {"file_path": options.get("path"), **options, "path": path, "type": device["type"]}
+
+
+def _read_plugins(survey: Survey) -> list[dict[str, Any]]:
+    return [
+        {**survey.read(f"sys/plugins/catalog/{plugin['type']}/{plugin['name']}", version=plugin["version"]), **plugin}
+        for plugin in survey.read("sys/plugins/catalog")["detailed"]
+        if not plugin["builtin"]
+    ]
+
+
+def _read_expiry(survey: Survey, path: str) -> list[int]:
+    # Lease IDs are random, so the first ones are a random sample.
+    leases = map(survey.lease, survey.lease_ids(path)[:LEASE_SAMPLE])
+    return sorted(parse_time(lease["expire_time"]) for lease in leases if lease)
+
+
+def read_login(survey: Survey, role: str) -> dict[str, Any]:
+    """Return the field ``recovery_login`` for the path of an AppRole. Raises VaultError."""
+    secret_ids = [
+        survey.write(f"{role}/secret-id-accessor/lookup", secret_id_accessor=accessor)
+        for accessor in survey.keys(f"{role}/secret-id")
+    ]
+    expiry_times = [parse_time(secret_id["expiration_time"]) for secret_id in secret_ids]
+    return {
+        "role": role,
+        "secret_ids": len(secret_ids),
+        "newest_created": max((parse_time(secret_id["creation_time"]) for secret_id in secret_ids), default=0),
+        "last_expiry": max(expiry_times, default=0) if all(expiry_times) else 0,
+    }

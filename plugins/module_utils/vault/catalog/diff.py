@@ -1,0 +1,163 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare the storage entries of two snapshots, without a key and without a server.
+
+The names of the entries are not encrypted, and an entry that was not written keeps its ciphertext. Both snapshots list
+their entries in the same order, so one pass over both is enough. For the format, see counts.py.
+"""
+
+from __future__ import annotations
+
+import gzip
+import re
+import tarfile
+import zlib
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any, Optional
+
+from ...base.errors import SnapshotCorruptError
+from ...base.files import explain
+from ...base.paths import open_for_reading
+from ...base.text import escape_line
+from ...formats.protobuf import read_next, read_varint
+from ..snapshot.manifest import known_dependencies
+from ..stores.base import Store
+from .fetch import fetch
+from .request import Request
+from .retrieval import add_log, describe_compared
+
+MAX_DIFFERENCES = 10_000
+"""Further differences are only counted."""
+MAX_ENTRY_BYTES = 64 * 2**20
+_CHUNK = 2**20
+_UUID = "[0-9a-f-]{36}"
+_KINDS = (
+    ("policy", r"sys/policy/(?P<name>.+)"),
+    ("mount table", r"(?P<name>core/(?:local-)?(?:mounts|auth|audit|namespaces)(?:/.*)?)"),
+    ("key", r"(?P<name>core/(?:shamir-kek|seal-config|recovery-.*|hsm/.*))"),
+    ("plugin", r"core/plugin-catalog/(?P<name>.+)"),
+    ("audit device", rf"audit/(?P<name>{_UUID})/.*"),
+    ("lease", r"sys/expire/id/(?P<name>.+)/[^/]*"),
+    ("token role", r"sys/token/roles/(?P<name>.+)"),
+    ("token", r"sys/token/(?:id|accessor|parent)/.*"),
+    ("secret ID", rf"auth/(?P<mount>{_UUID})/(?:secret_id|accessor)(?:_local)?/.*"),
+    ("role", rf"auth/(?P<mount>{_UUID})/(?P<name>(?:role|cert|group)/.+)"),
+    ("user", rf"auth/(?P<mount>{_UUID})/user/(?P<name>.+)"),
+    ("auth method", rf"auth/(?P<mount>{_UUID})/(?P<name>[^/]+).*"),
+    ("identity", rf"logical/{_UUID}/(?:packer|oidc_\w+)/.*"),
+    ("kv2", rf"logical/(?P<mount>{_UUID})/{_UUID}/(?P<name>metadata|versions)/.*"),
+    ("secret", rf"logical/(?P<mount>{_UUID})/(?P<name>.+)"),
+    ("other", r"(?P<name>[^/]*(?:/[^/]*)?).*"),
+)
+"""The kind of an entry by its name. Entries with the same mount and name are counted together."""
+
+
+def read_entries(path: Path) -> Iterator[tuple[bytes, bytes]]:
+    """Yield the key and the rest of each entry of a verified snapshot. Raises SnapshotCorruptError."""
+    try:
+        with open_for_reading(path) as file, tarfile.open(fileobj=gzip.GzipFile(fileobj=file), mode="r:") as archive:
+            state = next((archive.extractfile(member) for member in archive if member.name == "state.bin"), None)
+            data, position, previous = b"", 0, b""
+            while state and (chunk := state.read(_CHUNK)):
+                data, position = data[position:] + chunk, 0
+                while entry := _parse_entry(data, position):
+                    key, rest, position = entry
+                    if key <= previous:
+                        raise ValueError("its entries are not sorted")  # noqa: TRY301
+                    previous = key
+                    yield key, rest
+    except (OSError, EOFError, ValueError, zlib.error, tarfile.TarError) as error:
+        reason = explain(error) if isinstance(error, OSError) else error
+        raise SnapshotCorruptError(f"Cannot read the entries of {path.name}: {reason}.") from error
+
+
+def _parse_entry(data: bytes, position: int) -> Optional[tuple[bytes, bytes, int]]:
+    """Return the key, the rest and the end of the entry at a position, or None if it is incomplete."""
+    try:
+        size, start = read_varint(data, position)
+    except IndexError:
+        return None
+    if size > MAX_ENTRY_BYTES:
+        raise ValueError(f"an entry has more than {MAX_ENTRY_BYTES} bytes")
+    end = start + size
+    if end > len(data):
+        return None
+    _number, key, key_end = read_next(data, start)
+    if not isinstance(key, bytes) or key_end > end:
+        raise ValueError("an entry does not begin with a key")
+    return key, data[key_end:end], end
+
+
+def diff_entries(old: Path, new: Path) -> Iterator[tuple[str, str]]:
+    """Yield the name of each entry that differs, and ``added``, ``removed`` or ``rewritten``."""
+    olds, news = read_entries(old), read_entries(new)
+    before, after = next(olds, None), next(news, None)
+    while before or after:
+        if before and after and before[0] == after[0]:
+            if before[1] != after[1]:
+                yield before[0].decode(), "rewritten"
+            before, after = next(olds, None), next(news, None)
+        elif before and (not after or before[0] < after[0]):
+            yield before[0].decode(), "removed"
+            before = next(olds, None)
+        elif after:
+            yield after[0].decode(), "added"
+            after = next(news, None)
+
+
+def classify(key: str, mounts: Mapping[str, str]) -> tuple[str, str]:
+    """Return the kind and the path of an entry. `mounts` has the path of each known mount by its UUID."""
+    namespace = re.match(r"(?:namespaces/[^/]+/)*", key)[0]  # type: ignore[index]
+    rest = key[len(namespace) :]
+    kind, parts = next((kind, match.groupdict()) for kind, text in _KINDS if (match := re.fullmatch(text, rest, re.S)))
+    mount = mounts.get(parts["mount"], f"({parts['mount']})/") if "mount" in parts else ""
+    return kind, f"{namespace}{mount}{'users/' * (kind == 'user')}{parts.get('name', '')}"
+
+
+def compare(sources: Sequence[tuple[Sequence[Store], Request]], directory: Path) -> dict[str, Any]:
+    """Download two snapshots, each by its stores and request, and return their differences.
+
+    Raises SnapshotError and FileError.
+    """
+    now = datetime.now(timezone.utc)
+    old, new = (
+        add_log(fetch(stores, request, directory / f"{number}.snap", 1, now), stores)
+        for number, (stores, request) in enumerate(sources)
+    )
+    mounts = {
+        mount["uuid"]: mount["path"]
+        for snapshot in (old, new)
+        for mount in known_dependencies(snapshot.manifest or {})["mounts"] or ()
+    }
+    counts = dict.fromkeys(("added", "removed", "rewritten", "omitted"), 0)
+    groups: Counter[tuple[str, str, str]] = Counter()
+    per_kind: Counter[str] = Counter()
+    for key, status in diff_entries(old.path, new.path):
+        counts[status] += 1
+        kind, path = classify(key, mounts)
+        group = (kind, path[:1024], status)
+        # Each kind has its own limit, so that many secrets cannot hide one policy.
+        per_kind[kind] += group not in groups
+        if group in groups or per_kind[kind] <= MAX_DIFFERENCES:
+            groups[group] += 1
+        else:
+            counts["omitted"] += 1
+    order = [kind for kind, _pattern in _KINDS]
+    rows = sorted(groups.items(), key=lambda item: (order.index(item[0][0]), item[0][1:]))
+    shown: Counter[str] = Counter()
+    table = list(dict.fromkeys([*describe_compared(old, new), *old.ignored, *new.ignored]))
+    for (kind, path, status), count in rows:
+        shown[kind] += 1
+        if shown[kind] <= 50:
+            table.append(escape_line(f"{status:<10} {kind:<13} {path} {f'({count} entries)' * (count > 1)}".rstrip()))
+    table += [f"{count - 50} more of the kind '{kind}' are not shown." for kind, count in shown.items() if count > 50]
+    return {
+        "snapshots": [snapshot.copy.entry.name for snapshot in (old, new)],
+        "counts": counts,
+        "differences": [{"kind": k, "path": path, "status": s, "entries": count} for (k, path, s), count in rows],
+        "table": [*table, f"Storage entries: {', '.join(f'{count} {name}' for name, count in counts.items())}."],
+    }

@@ -1,0 +1,127 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find escrow snapshots, and tell from their manifests whether they open a later snapshot.
+
+Only the key shares prove that. Without them, the marks of the encrypted keys show whether a key may have changed.
+A new seal key changes the marks but not the keys, so a restore by prove_vault outranks the marks.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from enum import Enum
+from itertools import islice
+from typing import Any, NamedTuple
+
+from ...base.untrusted import sanitize
+from ..snapshot.manifest import Manifest
+from ..snapshot.names import ESCROW_FOLDER
+from ..snapshot.passport import Passport, get_passport
+from ..stores.base import Store
+from .copies import MAX_COMPARED, Copy, iter_valid_copies
+from .inventory import take_inventory
+from .proven import SHARES, Trial, find_escrow_proofs
+
+MARKS = ("root_key_mark", "recovery_key_mark")
+"""The fields of the source's passport that ``escrow_of`` repeats."""
+
+
+class Fit(Enum):
+    """How an escrow snapshot relates to the keys of another snapshot."""
+
+    CURRENT = "has the cluster's present keys"
+    UNKNOWN = "does not record its keys, so it is unknown whether it opens new snapshots"
+    OTHER_SHARES = "needs the previous recovery key shares"
+    OTHER_ROOT_KEY = "may not open new snapshots, because the root key or the seal key has changed"
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether a key is known to have changed."""
+        return self in (Fit.OTHER_SHARES, Fit.OTHER_ROOT_KEY)
+
+
+class Escrow(NamedTuple):
+    """A snapshot in a store for escrow snapshots. `manifest` is empty if it has none."""
+
+    copy: Copy
+    manifest: Manifest
+
+    @property
+    def location(self) -> str:
+        """The store and the name."""
+        return f"{self.copy.store.label}/{self.copy.entry.name}"
+
+
+def locate_escrow(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options of a store's folder for escrow snapshots."""
+    return locate_folder(options, ESCROW_FOLDER)
+
+
+def locate_folder(options: Mapping[str, Any], folder: str) -> dict[str, Any]:
+    """Return the options of a folder in a store."""
+    if options["type"] == "filesystem":
+        return {**options, "path": os.path.join(options["path"], folder)}
+    prefix = (options.get("prefix") or "").strip("/")
+    return {**options, "prefix": f"{prefix}/{folder}".lstrip("/")}
+
+
+def list_escrows(store: Store, now: datetime) -> list[Escrow]:
+    """Return the newest snapshots of a store that are not flagged, those with a manifest first. Raises FileError."""
+    inventory = take_inventory([store])
+    own = islice(iter_valid_copies(inventory.own, now), MAX_COMPARED)
+    return [*(Escrow(copy, manifest) for copy, manifest in own), *(Escrow(copy, {}) for copy in inventory.foreign)]
+
+
+def get_marks(manifest: Manifest) -> dict[str, str]:
+    """Return the MARKS of the source of an escrow snapshot. They are empty for the escrow snapshots of 1.0."""
+    marks: dict[str, str] = sanitize(manifest.get("escrow_of"), dict.fromkeys(MARKS, str))
+    return marks
+
+
+def list_opened_marks(escrow: Escrow, trials: Sequence[Trial], now: float) -> set[str]:
+    """Return the root key marks of the snapshots that an escrow snapshot is known to open."""
+    marks = {get_marks(escrow.manifest)["root_key_mark"]}
+    for tried in (trial["snapshot"] for trial in trials if trial.get("escrow")):
+        if escrow.copy.entry.name in find_escrow_proofs(trials, tried, now):
+            marks.add(get_passport(tried)["root_key_mark"])
+    return marks - {""}
+
+
+def compare_keys(manifest: Manifest, passport: Passport, proof: Trial | None = None) -> Fit:
+    """Compare the escrow snapshot that has this manifest with a snapshot of the same cluster.
+
+    `proof` is its item in the result of `find_escrow_proofs` for that snapshot.
+    """
+    fit = _compare_marks(manifest, passport)
+    if proof is None or fit is Fit.CURRENT:
+        return fit
+    # After a rekey, the previous shares still unseal the escrow snapshot.
+    may_have_used_old_shares = fit is Fit.OTHER_SHARES or SHARES in proof["failed"]
+    return Fit.OTHER_SHARES if may_have_used_old_shares else Fit.CURRENT
+
+
+def _compare_marks(manifest: Manifest, passport: Passport) -> Fit:
+    then = get_marks(manifest)
+    if not (then["root_key_mark"] and passport["root_key_mark"]):
+        return Fit.UNKNOWN
+    if then["root_key_mark"] != passport["root_key_mark"]:
+        return Fit.OTHER_ROOT_KEY
+    if then["recovery_key_mark"] != passport["recovery_key_mark"]:
+        return Fit.OTHER_SHARES
+    return Fit.CURRENT
+
+
+def find_best(
+    escrows: Sequence[Escrow], cluster_id: str | None, passport: Passport, proofs: Mapping[str, Trial] | None = None
+) -> tuple[Escrow, Fit] | None:
+    """Return the escrow snapshot of a cluster that fits a snapshot best, or None if the cluster has none."""
+    own = [escrow for escrow in escrows if escrow.manifest.get("cluster_id") == cluster_id]
+    proofs = proofs or {}
+    fits = [(escrow, compare_keys(escrow.manifest, passport, proofs.get(escrow.copy.entry.name))) for escrow in own]
+    current = [pair for pair in fits if pair[1] is Fit.CURRENT]
+    # A restore can bring earlier keys back. Otherwise, no escrow snapshot is better than the newest one.
+    newest_first = sorted(current or fits, key=lambda pair: pair[0].copy.entry.taken_at, reverse=True)
+    return newest_first[0] if newest_first else None

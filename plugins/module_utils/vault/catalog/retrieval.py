@@ -1,0 +1,115 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Get a state as a recovery does: from one cluster, despite tampering, and with its archived log."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from datetime import datetime, timezone
+from pathlib import Path
+
+from ...base.errors import CustodesError, MixedClustersError, SnapshotError
+from ...base.times import format_time
+from ..snapshot.manifest import read_manifest, verify
+from ..stores.base import Store
+from . import edition
+from .choice import Reason, State
+from .clusters import Neighbors, Seen, add_passport, advise, describe_rivals, is_same_line, read_sample
+from .fetch import FetchResult, fetch
+from .passed_over import omit_described
+from .request import Request
+from .tampering import Fetch, fetch_despite_tampering
+
+
+def choose_in_stores(stores: Sequence[Store], candidates: int, fetch_from: Fetch) -> FetchResult:
+    """Return the chosen snapshot. Raises the errors of `fetch_from` and of `require_one_cluster`."""
+    return require_one_cluster(fetch_despite_tampering(stores, fetch_from), candidates)
+
+
+def fetch_state(
+    stores: Sequence[Store],
+    request: Request,
+    dest: Path,
+    candidates: int,
+    check: bool = False,
+    seal_type: str | None = None,
+) -> FetchResult:
+    """Download a snapshot for the operator, and apply its archived log. See `fetch`."""
+    before = None
+    with suppress(CustodesError, OSError):
+        if dest.is_file() and (read_manifest(dest) or {}).get("replayed_to"):
+            before = verify(dest).sha256
+    found = require_one_cluster(
+        fetch(stores, request, dest, candidates, datetime.now(timezone.utc), check, seal_type), candidates
+    )
+    found = add_log(found, stores, None if found.path == dest else dest, check)
+    if found.replay and found.replay["sha256"] == before:
+        found.changed = False
+    return found
+
+
+def add_log(
+    found: FetchResult, stores: Sequence[Store], directory: Path | None = None, check: bool = False
+) -> FetchResult:
+    """Return the result of `roll_forward`, or only the snapshot in the agent for pods."""
+    if not edition.READS_LOG:
+        for label in found.stores_with_log:
+            log = State(found.title, label, is_log=True)
+            found.pass_over(log.reject(Reason.LOG_UNUSABLE, "the agent for pods cannot replay it. Use the playbooks"))
+        return found
+    from .roll_forward import Goal, roll_forward  # noqa: PLC0415 - that agent lacks this file
+
+    return roll_forward(found, stores, Goal(directory, check))
+
+
+def describe_compared(*snapshots: FetchResult) -> list[str]:
+    """Return the lines about the choice of the states in a comparison."""
+    lines = [line for one in snapshots for line in one.describe_skipped()]
+    lines += [f"Compared {one.title}." for one in snapshots if one.replay]
+    lines += [note for one in snapshots for note in omit_described(one.log_notes, one.to_dict())]
+    return list(dict.fromkeys(lines))
+
+
+def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:
+    """Return the snapshot.
+
+    Raises:
+        MixedClustersError: only its age sets it apart from one of another cluster.
+        SnapshotError: a recovery has replaced its history.
+    """
+    if not found.alternatives:
+        return found
+    chosen = Seen.of(found.copy, {**(found.manifest or {}), "passport": found.to_dict()["passport"]})
+    if not chosen.identity.cluster_id:
+        chosen = add_passport(chosen)
+    neighbors = Neighbors(chosen, found.alternatives, candidates, found.rejected_copies)
+    if rival := neighbors.find_rival(found.seal_type):
+        error = MixedClustersError(
+            f"Cannot choose a snapshot: {describe_rivals(chosen, rival)} Request the right one by its name or path "
+            f"(in a recovery: vault_recovery_snapshot). {advise(chosen.identity, rival.identity)}"
+        )
+        raise found.refuse(error)
+    _refuse_abandoned(found)
+    if edition.READS_LOG:
+        from .log_offers import check_rival_log  # noqa: PLC0415 - the agent for pods lacks this file
+
+        check_rival_log(found)
+    found.warnings += neighbors.describe_predecessor()
+    found.alternatives = [copy for copy in found.alternatives if not neighbors.line.is_named_like_copy(copy.entry.name)]
+    return found
+
+
+def _refuse_abandoned(found: FetchResult) -> None:
+    for newer in read_sample(found.rejected_copies, 1):
+        restored_at = newer.identity.restored_at
+        is_damaged = not newer.manifest.get("flagged") and newer.copy.entry.name != found.copy.entry.name
+        is_own = is_same_line(found.manifest or {}, newer.manifest)
+        if is_damaged and is_own and found.moment.timestamp() < restored_at:
+            error = SnapshotError(
+                f"Cannot choose a snapshot: {newer.copy.entry.name} is not usable, and {found.title} is from before "
+                f"the recovery at {format_time(restored_at)}, so it may have writes that the recovery has undone. "
+                "The cluster was not changed. Request a snapshot by name, or a time before that recovery."
+            )
+            raise found.refuse(error)

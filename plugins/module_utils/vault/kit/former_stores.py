@@ -1,0 +1,82 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Remember the stores that a kit has left, and read their records.
+
+A takeover with an older copy sends the backups there again. That copy cannot write a note to the newer store.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from concurrent.futures import wait
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from ...base.errors import FileError
+from ...net.deadline import start_in_thread
+from ..catalog.kit_record import KitRecord, read_kit_record
+from ..stores import open_store
+from ..stores.credentials import CREDENTIALS
+from ..stores.identity import Options
+from ..stores.spec import StoreSpec, read_stores
+from .content import read_certificates
+from .staleness import for_record
+from .store_access import PROBE
+
+HISTORY = "vault_store_history"
+"""The kit's variable. It sorts after vault_recovery_store, whose CA file therefore keeps its name."""
+_MAX_STORES = 4
+
+
+def extend_history(kit: Options, current: Sequence[StoreSpec], *, drops_keys: bool) -> list[dict[str, Any]]:
+    """Return HISTORY, newest first, for the kit with the variables `kit` when it gets the stores `current`.
+
+    Args:
+        drops_keys: the kit must lose its earlier keys. A store that no current key can reach is then forgotten.
+    """
+    in_use = {store.identity for store in current}
+    earlier = read_stores(kit.get("vault_recovery_store")) + read_stores(kit.get(HISTORY), HISTORY)
+    history = []
+    for store in earlier:
+        usable = [store]
+        if drops_keys and store.has_credentials:
+            usable = list_with_keys(store.without(CREDENTIALS), current)
+        if usable and store.identity not in in_use:
+            with suppress(FileError):
+                history.append(_describe(usable[0]))
+    return history[:_MAX_STORES]
+
+
+def _describe(store: StoreSpec) -> dict[str, Any]:
+    options = {name: value for name, value in for_record(store).items() if name not in PROBE}
+    if ca_file := options.get("ca_cert"):
+        # The update may give this file the CA of the new store.
+        options["ca_cert"] = read_certificates(Path(ca_file)).decode()
+    return options
+
+
+def read_records(history: Sequence[Options], current: Sequence[Options]) -> Mapping[str, KitRecord]:
+    """Return the records by the labels of their stores. A former store is often deleted, so it may fail in silence."""
+    reads = [(store.label, start_in_thread(_read, store, current)) for store in map(StoreSpec, history)]
+    finished = wait([read for _label, read in reads], PROBE["timeout"]).done
+    return {label: record for label, read in reads if read in finished and (record := read.result())}
+
+
+def _read(store: StoreSpec, current: Sequence[Options]) -> KitRecord | None:
+    for options in list_with_keys(store, current) or [store]:
+        with suppress(FileError):
+            return read_kit_record(open_store(for_record(options)))
+    return None
+
+
+def list_with_keys(former: StoreSpec, stores: Sequence[Options]) -> list[StoreSpec]:
+    """Return the store with its own key, which may be revoked, and with each current key of the same server."""
+    candidates = [former] if former.has_credentials else []
+    for store in map(StoreSpec, stores):
+        has_same_server = store["type"] == former["type"] and store.identity.server == former.identity.server
+        renewed = former.merge({name: store[name] for name in CREDENTIALS if name in store})
+        if has_same_server and store.has_credentials and renewed not in candidates:
+            candidates.append(renewed)
+    return candidates

@@ -1,0 +1,243 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find out from the stores whether the backups have moved, and whether a newer kit exists.
+
+The records are outside data. They give sentences, and never a store to read or a command to run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from ...base.errors import FileError
+from ...base.times import format_time
+from ...vault_api.products import parse_version
+from ..backup.objective import Objective
+from ..catalog.copies import isolate_store
+from ..catalog.kit_record import KitRecord, compare, find_newest, read_kit_record
+from ..snapshot.names import LOG_FOLDER
+from ..snapshot.passport import get_passport
+from ..stores import open_store
+from ..stores.base import Store
+from ..stores.spec import StoreSpec
+from .copies import SUBJECTS, Edition, list_changed
+from .store_access import PROBE
+
+_MAX_LABELS = 8
+_UNREAD = (
+    "A run that does not read that place misses all later data. To read it, use the newest kit. Or confirm that the "
+    "place is yours, and set vault_store, and vault_store_credentials if it needs another key."
+)
+
+
+@dataclass
+class Staleness:
+    """The result of `check_staleness`.
+
+    Attributes:
+        warnings: sentences for the operator. A move comes first.
+        moved_to: the labels of the stores that get the backups now, and that the run does not read.
+        newer_stores: the same, with those that the run reads.
+        is_old: a newer kit exists.
+        had_log: the newer kit has the nodes archive the Raft log.
+        unchecked: why it is not known whether the kit is current.
+    """
+
+    warnings: list[str] = field(default_factory=list)
+    moved_to: list[str] = field(default_factory=list)
+    newer_stores: list[str] = field(default_factory=list)
+    is_old: bool = False
+    had_log: bool = False
+    unchecked: list[str] = field(default_factory=list)
+
+
+class _Reading(NamedTuple):
+    store: Store
+    has_log_key: bool
+    record: KitRecord | None
+
+
+def for_record(store: StoreSpec) -> dict[str, Any]:
+    """Return the options that reach the record of a store, which is neither encrypted nor signed."""
+    options = dict(store.without(("age_recipients", "age_identity", "log_key")))
+    return options if store.is_directory else options | PROBE
+
+
+def check_staleness(
+    stores: Sequence[Mapping[str, Any]], kit: Edition | None, former: Mapping[str, KitRecord] | None = None
+) -> Staleness:
+    """Read the records in the stores of a run. Without a kit, only a move is found. This raises no error of a store.
+
+    Args:
+        former: the result of `former_stores.read_records`.
+    """
+    readings, problems = [], []
+    for options in map(StoreSpec, stores):
+        try:
+            store = open_store(for_record(options))
+            readings.append(_Reading(store, bool(options.get("log_key")), read_kit_record(store)))
+        except FileError as error:
+            problems.append(f"Cannot check whether a newer recovery kit exists. {error}")
+    result = _find_moves(readings, kit)
+    if kit is None:
+        return result
+    record = find_newest((reading.record for reading in readings), kit.cluster_id)
+    for label, other in (former or {}).items():
+        if _is_later(other, record, kit):
+            _add_return(result, label, other)
+            record = other
+    if record is None:
+        result.unchecked = problems
+    elif record.revision not in kit.revisions:
+        _add_newer_kit(result, record, kit, readings)
+    return result
+
+
+def _is_later(former: KitRecord, current: KitRecord | None, kit: Edition) -> bool:
+    """Return whether another copy of the kit has used a former store since the record `current`."""
+    if former.cluster_id != kit.cluster_id:
+        return False
+    if current is None:
+        return bool(former.revision) and former.revision not in kit.revisions
+    is_own_note = bool(former.moved_to) and former.revision in kit.revisions
+    is_from_same_run = former.revision == current.revision
+    # Revisions cannot order two copies that were both updated, and a copy from before 1.4.0 has none.
+    return former.written_at > current.written_at and not (is_own_note or is_from_same_run)
+
+
+def _add_return(result: Staleness, label: str, record: KitRecord) -> None:
+    targets = record.moved_to[:_MAX_LABELS] or [label]
+    onward = f" and then to {', '.join(targets)}" if record.moved_to else ""
+    when = format_time(record.written_at)
+    result.warnings.append(f"The backups have moved back to {label}{onward}, says a record of {when}. {_UNREAD}")
+    result.moved_to += [target for target in targets if target not in result.moved_to]
+    result.newer_stores += targets
+    result.is_old = True
+
+
+def _find_moves(readings: Sequence[_Reading], kit: Edition | None) -> Staleness:
+    result = Staleness()
+    notes = [(reading.store.label, _get_note(reading, kit)) for reading in readings]
+    in_use = [label for label, note in notes if note is None]
+    for label, note in notes:
+        if note is None:
+            continue
+        targets = note.moved_to[:_MAX_LABELS]
+        unread = [target for target in targets if target not in in_use]
+        places = ", ".join(f"{target} on another server" if target == label else target for target in targets)
+        effect = _UNREAD if len(unread) == len(targets) else "This run also reads a store that still gets them."
+        when = format_time(note.written_at)
+        result.warnings.append(f"The backups have moved from {label} to {places}, says a note of {when}. {effect}")
+        result.moved_to += [target for target in unread if target not in result.moved_to]
+        result.newer_stores += targets
+    return result
+
+
+def _get_note(reading: _Reading, kit: Edition | None) -> KitRecord | None:
+    record = reading.record
+    if record is None or not record.moved_to:
+        return None
+    if kit is None:
+        return record
+    # The run that has moved the backups back may have failed to replace the note.
+    has_moved_back = record.revision in kit.revisions[:-1] and reading.store.label in kit.stores
+    return record if record.cluster_id == kit.cluster_id and not has_moved_back else None
+
+
+def _add_newer_kit(result: Staleness, record: KitRecord, kit: Edition, readings: Sequence[_Reading]) -> None:
+    lacks_log_key = not any(reading.has_log_key for reading in readings)
+    if record.revision:
+        had_log = _archives_log(record.rpo)
+        differences = list(_iter_differences(record, kit))
+        name = f"revision {record.revision:.16} of {format_time(record.written_at)}"
+    else:
+        had_log = lacks_log_key and any(_has_log(reading.store) for reading in readings)
+        differences = list(_iter_earlier_differences(record, kit, readings, had_log=had_log))
+        name = f"one of {format_time(record.written_at)} or later"
+    if not differences:
+        return
+    result.is_old, result.had_log = True, had_log
+    result.warnings.append(
+        f"This recovery kit is old. The store knows a newer kit, {name}, which differs in: {', '.join(differences)}. "
+        "Use the newer kit if you can get it."
+    )
+    if had_log and lacks_log_key:
+        result.warnings.append(
+            "Only the newer kit has the key of the archived Raft log, which has the writes after the last snapshot."
+        )
+    if had_log and not _archives_log(kit.rpo):
+        result.warnings.append("On new hosts, a takeover with this kit's vault_rpo turns the log archive off.")
+
+
+def _archives_log(rpo: int) -> bool:
+    return bool(Objective.from_seconds(rpo).log)
+
+
+def _iter_differences(record: KitRecord, kit: Edition) -> Iterator[str]:
+    changed = list_changed(kit.parts, record.parts)
+    if kit.versions and record.versions and kit.versions != record.versions:
+        yield _describe_versions(record, kit)
+    for name in changed:
+        yield f"vault_rpo ({record.rpo}s, here {kit.rpo}s)" if name == "rpo" else SUBJECTS[name]
+
+
+def _iter_earlier_differences(
+    record: KitRecord, kit: Edition, readings: Sequence[_Reading], *, had_log: bool
+) -> Iterator[str]:
+    """A record from before 1.4.0 has no revision, and may be older than the kit. Yield only what shows it is newer."""
+    recorded = max(map(parse_version, record.versions), default=())
+    if kit.versions and recorded > max(map(parse_version, kit.versions)):
+        yield _describe_versions(record, kit)
+    if had_log:
+        yield "the log archive"
+    if kit.node_ids and any(_has_replaced_nodes(reading.store, record, kit) for reading in readings):
+        yield SUBJECTS["nodes"]
+
+
+def _describe_versions(record: KitRecord, kit: Edition) -> str:
+    return f"the version ({' and '.join(record.versions):.100}, here {' and '.join(kit.versions)})"
+
+
+def _has_log(store: Store) -> bool:
+    with suppress(FileError), isolate_store(store):
+        return bool(store.list_folder(f"{LOG_FOLDER}/"))
+    return False
+
+
+def _has_replaced_nodes(store: Store, record: KitRecord, kit: Edition) -> bool:
+    """The record has only hashes. If they fit the newest snapshot, its manifest has the IDs of the nodes."""
+    nodes: Sequence[str] = []
+    with suppress(FileError), isolate_store(store):
+        newest = next((one for one in store.list_snapshots() if one.has_manifest), None)
+        manifest = store.read_manifest(newest.name) if newest else None
+        nodes = get_passport(manifest)["nodes"] if manifest else []
+    if not record.nodes or compare(record, None, nodes):
+        return False
+    recorded, own = {node.rpartition(" ")[0] for node in nodes}, set(kit.node_ids)
+    # A current kit can have fewer nodes, from a partial inventory, or more, with a stopped second site.
+    return bool(recorded - own and own - recorded)
+
+
+def advise_after_takeover(staleness: Staleness, stores: Sequence[StoreSpec], *, archives_log: bool) -> list[str]:
+    """Return the sentences for a run that has updated an old kit, in place of `copies.advise`."""
+    sentences = []
+    if staleness.had_log and not archives_log:
+        sentences.append("The log archive is now off. To turn it on, run protect-vault.yml with your vault_rpo.")
+    in_use = [store.label for store in stores]
+    labels = ", ".join(in_use)
+    sentences.append(
+        f"This run has used an old kit, which sends the backups to {labels}. Repeat your later settings with "
+        "protect-vault.yml in this kit. Keep a copy of it beside the newer kits, whose keys you may still need."
+    )
+    # A store on another server can have the same label.
+    abandoned = [label for label in staleness.newer_stores if label not in in_use or label in staleness.moved_to]
+    if places := ", ".join(dict.fromkeys(abandoned)):
+        sentences.append(
+            f"The newer kits read {places}, which now gets NO BACKUPS, so they would restore outdated data. Give this "
+            "kit to everyone who has one of them."
+        )
+    return sentences

@@ -1,0 +1,96 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Put a snapshot where the controller can copy it from: the staged copy of a standby, or the last one of a leader.
+
+The file belongs to the user of the connection, because Ansible copies root's files only through memory.
+"""
+
+from __future__ import annotations
+
+import http.client
+import shutil
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import IO, Any
+
+from ...base.errors import FileError, RecoveryError
+from ...base.files import explain, new_file, read_json
+from ...base.paths import discard_tree, make_temporary_directory, open_for_reading, set_owner, set_up_directory
+from ...base.untrusted import DataError, check_types
+from ...net import transport
+from ...net.tls import create_tls_context
+from ...vault_api.sites.record import STAGE_DIRECTORY
+
+LAST_SNAPSHOT = "last.snap"
+_PARENT = "/var/tmp"  # noqa: S108 - the name of the directory in it is random
+_STAGED = {"taken_at": str, "index": int, "cluster_id": str, "passport": {"key_id": str}}
+
+
+def find_staged() -> dict[str, Any] | None:
+    """Return the name and the main facts of the newest staged snapshot, or None."""
+    found = []
+    for file in Path(STAGE_DIRECTORY).glob("*.json"):
+        with suppress(OSError, FileError, DataError):
+            check_types(manifest := read_json(file), _STAGED)
+            if manifest.get("taken_at") and file.with_suffix("").is_file():
+                facts = {"key_id": (manifest.get("passport") or {}).get("key_id"), "encrypted": "age" in manifest}
+                found.append({"name": file.stem, **facts, **{name: manifest.get(name) for name in _STAGED}})
+    newest = max(found, key=lambda one: str(one["taken_at"]), default=None)
+    return newest and {name: value for name, value in newest.items() if name != "passport"}
+
+
+@contextmanager
+def _export(uid: int, files: list[str]) -> Iterator[Callable[[str, IO[bytes]], None]]:
+    directory = make_temporary_directory(_PARENT, "custodes-export-")
+
+    def add(name: str, source: IO[bytes]) -> None:
+        with new_file(Path(directory, name), sync=False) as file:
+            shutil.copyfileobj(source, file, 2**20)
+            set_owner(file, uid)
+        files.append(f"{directory}/{name}")
+
+    try:
+        set_up_directory(directory, 0o711)
+        yield add
+    except BaseException:
+        discard_tree(directory)
+        raise
+
+
+def export_staged(name: str, uid: int) -> list[str]:
+    """Return the paths of copies of a staged snapshot and its manifest. Raises FileError."""
+    files: list[str] = []
+    try:
+        with _export(uid, files) as add:
+            for file in (name, f"{name}.json"):
+                with open_for_reading(Path(STAGE_DIRECTORY, file)) as source:
+                    add(file, source)
+    except OSError as error:
+        raise FileError(f"Cannot copy {name} from {STAGE_DIRECTORY} to {_PARENT}: {explain(error)}.") from error
+    return files
+
+
+def export_last(options: Mapping[str, Any], uid: int) -> list[str]:
+    """Take a snapshot of this node, and return its path. The controller verifies it. Raises CustodesError."""
+    files: list[str] = []
+    peer = transport.parse_url(f"{options['url']}/v1/sys/storage/raft/snapshot", "url")
+
+    def download(sock: transport.TimedSocket, _peer: transport.Url) -> transport.Response:
+        connection = http.client.HTTPConnection(peer.host, peer.port)
+        connection.sock = sock
+        connection.request("GET", peer.target, headers={"X-Vault-Token": options["token"]})
+        response = connection.getresponse()
+        sock.in_body = True
+        if response.status == 200:
+            with _export(uid, files) as add:
+                add(LAST_SNAPSHOT, response)
+        return transport.Response(response.status)
+
+    context = create_tls_context(pem=options["ca_certificates"]) if peer.scheme == "https" else None
+    deadline = transport.Deadline(3600, 600)
+    status = transport.exchange(peer, download, context, deadline, None, options["tls_server_name"]).status
+    if status != 200:
+        raise RecoveryError(f"{options['url']} answered the request for a snapshot with HTTP {status}")
+    return files

@@ -1,0 +1,243 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The work of a failover on one host. The module vault_site_node documents the actions and the options."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+from ...base import service_paths
+from ...base.errors import FileError, RecoveryError, VaultConfigError
+from ...base.files import explain
+from ...base.owned_files import Content
+from ...base.paths import make_directory
+from ...net.addresses import resolve_name
+from ...net.ports import probe_ports
+from ...vault_api.configuration import Configuration
+from ...vault_api.sites.record import SiteRecord, read_site, write_site
+from . import export, firewall
+from .firewall import Run, require
+from .lock import lock_node
+from .origin_query import query_nodes
+from .peers_json import write_peers
+from .raft_data import DATABASE, back_up_data, is_in_use, read_peers, wait_until_closed
+from .seal_check import check_seal
+from .server_config import read_configuration
+from .server_identity import read_generated_id, read_identity
+from .server_process import ServerProcess, find_data_directory, find_server, find_unit, list_ports, read_main_pid
+
+ACTIONS = (
+    *("inspect", "record", "stop", "start", "set_aside", "promote", "fence"),
+    *("block_clients", "unblock_clients", "export_staged", "export_last", "start_agent"),
+)
+_HOLD_TEXT = """\
+# Managed by custodes.security_dr: this site is a standby. A second cluster would revoke the leases of the active one.
+[Unit]
+AssertPathExists=!{path}
+"""
+_STOP_SECONDS, _OPEN_SECONDS, _PROBE_SECONDS = 60.0, 10.0, 1.0
+
+
+class SiteNode:
+    """A host. Each action is a method, which returns whether it has changed the host, and may add to `result`."""
+
+    def __init__(self, options: Mapping[str, Any], run: Run, writes: bool, warn: Callable[[str], None]) -> None:
+        self.options, self.run, self.writes, self.warn = options, run, writes, warn
+        self.result: dict[str, Any] = {}
+        known: SiteRecord = {**(read_site() or {}), **options["record"]}
+        names = [
+            known.get("service"),
+            options["service"],
+            *(("vault", "openbao", "bao") if options["discover"] else ()),
+        ]
+        self.units = [name for name in dict.fromkeys(names) if name]
+        server = self._find_server() if options["discover"] else None
+        self.service: str = (server and find_unit(server, run)) or self._choose_unit()
+        path = (server and find_data_directory(server)) or known.get("data_path") or options["data_path"]
+        self.data_path = Path(path or f"/opt/{self.service}/data")
+
+    def _find_server(self) -> ServerProcess | None:
+        pid = next(filter(None, (read_main_pid(self.run, unit) for unit in self.units)), 0)
+        with suppress(RecoveryError):
+            return find_server(pid, urlsplit(self.options["url"]).port or 8200)
+        return None
+
+    def _choose_unit(self) -> str:
+        if not self.options["discover"]:
+            return next(iter(self.units), "")
+        return next((unit for unit in self.units if self._show(unit, "LoadState") == "loaded"), "")
+
+    def _show(self, unit: str, name: str) -> str:
+        return self.run(["systemctl", "show", f"--property={name}", "--value", "--", unit])[1].strip()
+
+    @property
+    def _hold_file(self) -> Path:
+        return Path(f"/etc/systemd/system/{self.service.removesuffix('.service')}.service.d/custodes-standby.conf")
+
+    def perform(self) -> dict[str, Any]:
+        """Perform the actions, and return the result of the module. Raises CustodesError."""
+        changed = False
+        for action in self.options["actions"]:
+            try:
+                changed |= getattr(self, action)()
+            except OSError as error:
+                raise FileError(f"Cannot use {error.filename or 'a file'}: {explain(error)}.") from error
+        return {"changed": changed, "record": read_site(), **self.result}
+
+    def inspect(self) -> bool:
+        """Lock the host, and report its server, its data, and what it sees of the old site."""
+        options, server, staged = self.options, self._find_server(), export.find_staged()
+        lock = lock_node(options["lock_path"], options["holder"], options["force_unlock"], self.data_path, self.writes)
+        peers = self._read_peers()
+        self.result |= {
+            "lock": lock,
+            "service": self.service,
+            "data_path": str(self.data_path) if self.data_path.is_dir() else "",
+            "running": server is not None,
+            "held": self._hold_file.exists(),
+            "node_id": self._read_node_id(server),
+            "peers": peers,
+            "has_nft": bool(firewall.find_nft()),
+            "blocks_clients": firewall.has_table(self.run, firewall.CLIENTS),
+            "staged": staged,
+        }
+        if old := options["old_nodes"]:
+            key_ids = [staged["key_id"]] if staged and staged["key_id"] else []
+            others = [peer for peer in peers if peer["id"] != self.result["node_id"]]
+            with ThreadPoolExecutor() as pool:
+                urls = [node["url"] for node in old]
+                responses = pool.submit(query_nodes, urls, options["ca_certificates"], _PROBE_SECONDS)
+                ports = pool.submit(probe_ports, [_split(peer["address"]) for peer in others], _PROBE_SECONDS)
+                addresses = pool.map(resolve_name, [urlsplit(url).hostname or "" for url in urls])
+                peer_addresses = pool.map(resolve_name, [_split(peer["address"])[0] for peer in others])
+                self.result["seal"] = check_seal(self.run, self.service, server, key_ids)
+            self.result |= {
+                "unsealed": [node["host"] for node, one in zip(old, responses.result()) if one["cluster_id"]],
+                "open_peers": [peer["id"] for peer, is_open in zip(others, ports.result()) if is_open],
+                "addresses": {node["host"]: found for node, found in zip(old, addresses)},
+                "peer_addresses": {peer["id"]: found for peer, found in zip(others, peer_addresses)},
+            }
+            found = [*self.result["addresses"].values(), *self.result["peer_addresses"].values()]
+            every = {address for one in found for address in one}
+            self.result["own_addresses"] = [address for address in every if firewall.is_own(address)]
+        return bool(lock["changed"])
+
+    def _read_peers(self) -> list[dict[str, Any]]:
+        return read_peers(self.data_path / DATABASE)[1] if (self.data_path / DATABASE).exists() else []
+
+    def _read_node_id(self, server: ServerProcess | None) -> str:
+        if server is None:
+            return read_generated_id(str(self.data_path))
+        config = Configuration([])
+        try:
+            config = read_configuration(server)
+        except VaultConfigError as error:
+            self.warn(f"{error} The setting node_id is unknown.")
+        return read_identity(server, config).node_id or read_generated_id(str(self.data_path))
+
+    def record(self) -> bool:
+        """Update the record of the active site."""
+        own: SiteRecord = {"service": self.service, "data_path": str(self.data_path)} if self.service else {}
+        return write_site({**own, **self.options["record"]}, writes=self.writes)
+
+    def stop(self) -> bool:
+        """Stop the server, and keep it from starting, also by a reboot or by configuration management."""
+        is_held = self._hold_file.exists() and self._show(self.service, "UnitFileState") != "enabled"
+        changed = not is_held or self._show(self.service, "ActiveState") not in ("inactive", "failed")
+        if self.writes:
+            if changed:
+                make_directory(self._hold_file.parent, 0o755)
+                service_paths.put(
+                    str(self._hold_file), Content(_HOLD_TEXT.format(path=self._hold_file).encode(), 0o644)
+                )
+                # This also makes systemd read the drop-in.
+                require(self.run, "systemctl", "disable", "--now", "--", self.service)
+            if self.data_path.is_dir():
+                wait_until_closed(self.data_path, _STOP_SECONDS)
+        return changed
+
+    def start(self) -> bool:
+        """Undo `stop`, and report the node ID."""
+        is_free = not self._hold_file.exists() and self._show(self.service, "UnitFileState") != "disabled"
+        changed = not is_free or self._show(self.service, "ActiveState") != "active"
+        if self.writes and changed:
+            service_paths.put(str(self._hold_file), None)
+            self._lift_start_limit()
+            require(self.run, "systemctl", "enable", "--now", "--", self.service)
+            deadline = time.monotonic() + _OPEN_SECONDS
+            while not is_in_use(self.data_path / DATABASE) and time.monotonic() < deadline:
+                time.sleep(0.05)
+        self.result["node_id"] = self._read_node_id(self._find_server())
+        return changed
+
+    def _lift_start_limit(self) -> None:
+        # The packaged units allow three starts in 60 s. The command fails for a unit that systemd has not loaded.
+        self.run(["systemctl", "reset-failed", "--", self.service])
+
+    def set_aside(self) -> bool:
+        """Move the data of the stopped server to a subdirectory."""
+        wait_until_closed(self.data_path, _STOP_SECONDS)
+        changed, path = back_up_data(self.data_path, self.options["timestamp"], move=True, writes=self.writes)
+        self.result["backup_path"] = str(path) if path.exists() else None
+        return changed
+
+    def promote(self) -> bool:
+        """Restart the server with a new list of peers."""
+        if self.writes:
+            require(self.run, "systemctl", "stop", "--", self.service)
+            wait_until_closed(self.data_path, _STOP_SECONDS)
+            write_peers(self.data_path, self.options["peers"])
+            self._lift_start_limit()
+            require(self.run, "systemctl", "start", "--", self.service)
+        return True
+
+    def fence(self) -> bool:
+        """Block exactly the given addresses."""
+        if self.writes:
+            firewall.set_fence(self.run, self.options["addresses"], self.service.removesuffix(".service"))
+        return True
+
+    def block_clients(self) -> bool:
+        """Close every port of the server but that of Raft."""
+        server, url = self._find_server(), urlsplit(self.options["url"])
+        raft = {_split(peer["address"])[1] for peer in self._read_peers()}
+        ports = (set(list_ports(server) if server else ()) - raft) | {url.port or (80 if url.scheme == "http" else 443)}
+        if self.writes:
+            firewall.block_clients(self.run, list(ports))
+        return True
+
+    def unblock_clients(self) -> bool:
+        """Undo `block_clients`."""
+        changed = firewall.has_table(self.run, firewall.CLIENTS)
+        if self.writes:
+            firewall.unblock_clients(self.run)
+        return changed
+
+    def export_staged(self) -> bool:
+        """Copy a staged snapshot for the controller."""
+        if self.writes:
+            self.result["files"] = export.export_staged(self.options["snapshot"], self.options["uid"])
+        return True
+
+    def export_last(self) -> bool:
+        """Take a snapshot for the controller."""
+        if self.writes:
+            self.result["files"] = export.export_last(self.options, self.options["uid"])
+        return True
+
+    def start_agent(self) -> bool:
+        """Let the snapshot agent act on the record now, if the host has one."""
+        units = ("custodes-standby.service", "custodes-snapshot.service") if self.writes else ()
+        return 0 in [self.run(["systemctl", "start", "--no-block", unit])[0] for unit in units]
+
+
+def _split(address: str) -> tuple[str, int]:
+    parts = urlsplit(f"//{address}")
+    return parts.hostname or "", parts.port or 8201

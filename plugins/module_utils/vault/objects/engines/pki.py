@@ -1,0 +1,233 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The issuers and keys of a PKI mount. Source: Vault's builtin/logical/pki/path_manage_issuers.go."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from ....base.errors import SecretsError
+from ..secrets_compare import CHANGED, MISSING, NEWER, OLDER, SAME, Difference, Selection
+from ..secrets_objects import ISSUER
+from ..secrets_write_back import NOT_RESTORED, RESTORED, UNCHANGED, Outcome
+from . import revocations
+from .sides import Mounts, choose_name, describe_name
+
+KEY, CRL = "pki_key", "crl"
+LIMITS = (
+    "Issuers and keys get new IDs, so a URL with an old ID stops working, also in an issued certificate. Revocations "
+    "get today's time. Later ones, and those of an issuer that the snapshot lacks, do not return. Nor do the stored "
+    "certificates, leases and ACME accounts: revoke an earlier certificate by its PEM, not by its serial number."
+)
+_ISSUER_SETTINGS = (
+    *("leaf_not_after_behavior", "usage", "revocation_signature_algorithm", "enable_aia_url_templating"),
+    *("issuing_certificates", "crl_distribution_points", "delta_crl_distribution_points", "ocsp_servers"),
+)
+Issuer = Mapping[str, Any]
+
+
+class Issuers:
+    """The issuers of both sides by their IDs. Equal certificates make a pair. Raises VaultError."""
+
+    def __init__(self, mounts: Mounts) -> None:
+        self.old = {one: mounts.read_old(f"issuer/{one}") for one in mounts.list_old("issuers")}
+        self.live = {one: mounts.read_live(f"issuer/{one}") for one in mounts.list_live("issuers")}
+        live_ids = {issuer["certificate"].strip(): one for one, issuer in self.live.items()}
+        pairs = {one: live_ids.get(issuer["certificate"].strip()) for one, issuer in self.old.items()}
+        self.pairs: dict[str, str] = {old: new for old, new in pairs.items() if new}
+        mounts.snapshot.issuer_ids.update(self.pairs)
+
+    def is_complete(self, old_id: str) -> bool:
+        """Return whether the live mount has this issuer with its key. The key is the last step of a restore."""
+        if old_id not in self.pairs:
+            return False
+        old, live = self.old[old_id], self.live[self.pairs[old_id]]
+        is_imported = self.pairs[old_id] != old_id
+        lacks_name = is_imported and old.get("issuer_name") and not live.get("issuer_name")
+        return not lacks_name and bool(live.get("key_id") or not old.get("key_id"))
+
+    def choose_name(self, old_id: str) -> str:
+        """Return the name that an issuer has or gets in the live mount."""
+        own = self.live.get(self.pairs.get(old_id, ""), {}).get("issuer_name")
+        taken = {issuer.get("issuer_name") or "" for issuer in self.live.values()}
+        return own or choose_name(self.old[old_id].get("issuer_name") or "", taken)
+
+    def list_certificates(self, old_ids: Iterable[str]) -> dict[str, str]:
+        """Return the certificates of these issuers, by their IDs in the snapshot."""
+        return {one: self.old[one]["certificate"] for one in old_ids}
+
+    def list_imported(self) -> dict[str, str]:
+        """Return the pairs whose live issuer was imported, and signs a CRL."""
+        return {old: new for old, new in self.pairs.items() if old != new and _signs_crl(self.live[new])}
+
+
+def _signs_crl(issuer: Issuer) -> bool:
+    return bool(issuer.get("key_id")) and "crl-signing" in issuer.get("usage", "")
+
+
+def compare(mounts: Mounts, selection: Selection) -> Iterator[Difference]:
+    """Yield the selected results in the order of their restore. Raises CustodesError."""
+    issuers = Issuers(mounts)
+    default = mounts.read_old("config/issuers").get("default")
+
+    def is_selected(path: str) -> bool:
+        return selection.matches(mounts.target.path + path)
+
+    # Parents without a key come first, for the chains. Of the others, the first one becomes the default.
+    order = sorted(issuers.old, key=lambda one: (bool(issuers.old[one].get("key_id")), one != default, one))
+    selected = [one for one in order if is_selected(f"issuer/{one}")]
+    yield from (_compare_issuer(mounts, issuers, one) for one in selected)
+    for one in sorted(issuers.live.keys() - issuers.pairs.values()):
+        if is_selected(f"issuer/{one}"):
+            yield mounts.report(ISSUER, f"issuer/{one}", NEWER, "created after the snapshot")
+    used = {issuer.get("key_id") for issuer in issuers.old.values()}
+    for one in mounts.list_old("keys"):
+        if one not in used and is_selected(f"key/{one}"):
+            yield _compare_key(mounts, one)
+    returning = [one for one in selected if not issuers.is_complete(one)]
+    if issuers.old and (returning or is_selected("crl")):
+        yield _compare_crl(mounts, issuers, returning)
+
+
+def _compare_issuer(mounts: Mounts, issuers: Issuers, old_id: str) -> Difference:
+    old, path = issuers.old[old_id], f"issuer/{old_id}"
+    name = old.get("issuer_name") or ""
+    if issuers.is_complete(old_id):
+        is_renamed = issuers.pairs[old_id] == old_id and issuers.live[old_id].get("issuer_name", "") != name
+        return mounts.report(ISSUER, path, *((CHANGED, "differs in issuer_name") if is_renamed else (SAME, "")))
+    has_key = bool(old.get("key_id"))
+    subject = f"issuer {name or 'without a name'}, {'with its key' if has_key else 'only a certificate'}"
+    detail = f"{subject}; deleted{describe_name(name, issuers.choose_name(old_id))}"
+    return mounts.offer(ISSUER, path, detail, is_key=has_key)
+
+
+def _compare_key(mounts: Mounts, old_id: str) -> Difference:
+    old, path = mounts.read_old(f"key/{old_id}"), f"key/{old_id}"
+    live = (mounts.read_live(f"key/{one}") for one in mounts.list_live("keys"))
+    if any(one["key_id"] == old_id or one.get("subject_key_id", "") == old.get("subject_key_id") for one in live):
+        return mounts.report(KEY, path, SAME)
+    detail = f"key {old.get('key_name') or 'without a name'}, which has no issuer; deleted"
+    return mounts.offer(KEY, path, detail, is_key=True)
+
+
+def _compare_crl(mounts: Mounts, issuers: Issuers, returning: list[str]) -> Difference:
+    missing = revocations.find_missing(mounts, issuers.list_certificates([*issuers.pairs, *returning]))
+    if missing or any(_signs_crl(issuers.old[one]) for one in returning):
+        detail = f"revoked certificates to list again: {len(missing)}"
+        return mounts.offer(CRL, "crl", detail, is_key=False, status=MISSING)
+    if (lag := revocations.find_lag(mounts, issuers.list_imported())) > 0:
+        return mounts.offer(CRL, "crl", f"its number is {lag} too low", is_key=False, status=OLDER)
+    return mounts.report(CRL, "crl", SAME)
+
+
+def restore(mounts: Mounts, path: str) -> Outcome:
+    """Restore one result of `compare`. Raises CustodesError."""
+    kind, _slash, old_id = path.partition("/")
+    if kind == "issuer":
+        return _restore_issuer(mounts, old_id)
+    if kind == "key":
+        return Outcome(RESTORED if _import_key(mounts, old_id) else UNCHANGED)
+    return _restore_crl(mounts)
+
+
+def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
+    """The key comes last, so that the issuer signs neither a certificate nor a CRL before its revocations are back."""
+    issuers = Issuers(mounts)
+    if issuers.is_complete(old_id):
+        return Outcome(UNCHANGED)
+    old, name = issuers.old[old_id], issuers.choose_name(old_id)
+    live_default = mounts.read_live("config/issuers").get("default") if issuers.live else ""
+    mounts.write("issuers/import/cert", pem_bundle=old["certificate"])
+    issuers = Issuers(mounts)
+    if not (live_id := issuers.pairs.get(old_id)):
+        raise SecretsError("The live mount has accepted its certificate, but does not list it.")
+    revocations.revoke_missing(mounts, issuers.list_certificates([old_id]))
+    _configure_issuer(mounts, issuers, old_id, name)
+    _complete_chains(mounts, issuers, old_id)
+    todo = _settle_default(mounts, old_id, live_id, live_default or "")
+    if old.get("revoked"):
+        mounts.write(f"issuer/{live_id}/revoke")
+    if old.get("key_id"):
+        _import_key(mounts, old["key_id"])
+        if not mounts.read_live(f"issuer/{live_id}").get("key_id"):
+            raise SecretsError("The live mount has accepted its key, but has not connected it with the certificate.")
+    if name != (old.get("issuer_name") or ""):
+        todo.append(f"Its name is now {name}.")
+    urls = json.dumps([mounts.read_old("config/urls"), [old.get(field) for field in _ISSUER_SETTINGS]])
+    if old.get("key_id") and live_id != old_id and ("issuer_id" in urls or old_id in urls):
+        todo.append(f"Its certificates have URLs with its old ID. Redirect issuer/{old_id} to issuer/{live_id}.")
+    return Outcome(RESTORED, todo=" ".join(todo))
+
+
+def _configure_issuer(mounts: Mounts, issuers: Issuers, old_id: str, name: str) -> None:
+    old = issuers.old[old_id]
+    settings = {key: old[key] for key in _ISSUER_SETTINGS if old.get(key) is not None}
+    chain = [issuers.pairs.get(one) for one in old.get("manual_chain") or ()]
+    # The server refuses an empty name.
+    settings |= {"issuer_name": name} if name else {}
+    mounts.write(f"issuer/{issuers.pairs[old_id]}", **settings, manual_chain=chain if all(chain) else [])
+
+
+def _complete_chains(mounts: Mounts, issuers: Issuers, parent_id: str) -> None:
+    """Give the imported issuers their manual_chain, which has waited for this issuer."""
+    for old_id, live_id in issuers.pairs.items():
+        is_waiting = old_id != live_id and not issuers.live[live_id].get("manual_chain")
+        if is_waiting and old_id != parent_id and parent_id in (issuers.old[old_id].get("manual_chain") or ()):
+            _configure_issuer(mounts, issuers, old_id, issuers.choose_name(old_id))
+
+
+def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str) -> list[str]:
+    """Keep the live default. Without one, take that of the snapshot. Return what the operator must still do."""
+    old = mounts.read_old("config/issuers")
+    was_default = old.get("default") == old_id
+    if not live_default or live_default == live_id:
+        if was_default:
+            follows = bool(old.get("default_follows_latest_issuer"))
+            mounts.write("config/issuers", default=live_id, default_follows_latest_issuer=follows)
+        return []
+    # With default_follows_latest_issuer, an import can move the default.
+    if mounts.read_live("config/issuers").get("default") != live_default:
+        mounts.write("config/issuers", default=live_default)
+    path = mounts.target.path
+    todo = (
+        f"It was the default, but the live default was left alone. So {path}crl DOES NOT LIST ITS REVOCATIONS, only "
+        f"{path}issuer/{live_id}/crl does. To switch: vault write {path}config/issuers default={live_id}"
+    )
+    return [todo] if was_default else []
+
+
+def _import_key(mounts: Mounts, old_id: str) -> bool:
+    """Return whether the live mount lacked the key."""
+    entry = mounts.snapshot.read_entry(mounts.source, f"config/key/{old_id}")
+    if not entry.get("private_key"):
+        raise SecretsError("The snapshot has no private key for it.")
+    before = mounts.live.list_keys(f"{mounts.target.path}keys")
+    name = choose_name(entry.get("name") or "", {one.get("key_name") or "" for one in before.values()})
+    imported = mounts.write("keys/import", pem_bundle=entry["private_key"], **({"key_name": name} if name else {}))
+    return imported.get("key_id") not in before
+
+
+def _restore_crl(mounts: Mounts) -> Outcome:
+    issuers = Issuers(mounts)
+    certificates, imported = issuers.list_certificates(issuers.pairs), issuers.list_imported()
+    lacks_revocations = bool(revocations.find_missing(mounts, certificates))
+    if not imported and not lacks_revocations:
+        if all(map(issuers.is_complete, issuers.old)):
+            return Outcome(UNCHANGED)
+        return Outcome(NOT_RESTORED, todo="The revocations of an issuer return only with that issuer.")
+    revocations.revoke_missing(mounts, certificates)
+    lag = revocations.raise_numbers(mounts, imported)
+    if lag > 0:
+        todo = (
+            f"THE CRL'S NUMBER HAS GONE BACK by {lag}. A client that keeps the CRL with the highest number ignores the "
+            "new ones, so clear its cache."
+        )
+    else:
+        todo = (
+            "Its number is above that of the snapshot, but a CRL from after that moment may have had a higher one. "
+            "Revoke again what was revoked since then."
+        )
+    return Outcome(RESTORED, todo=todo)

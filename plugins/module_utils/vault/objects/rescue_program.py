@@ -1,0 +1,58 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find a server program for an isolated node on the controller, when no node is left to lend one."""
+
+from __future__ import annotations
+
+import os
+import platform
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from ...base.errors import RecoveryError, RestoredNodeError, StoreError
+from ...base.paths import open_for_reading
+from ...base.programs import find_installed
+from ..backup import server_files
+from ..kit.servers import SavedServers
+from ..node.saved_server import get_program_entry
+from ..recovery.rebuild.program import find_program_problem, read_binary
+from ..sandbox.node import choose_binary
+from ..sandbox.node_options import NodeOptions
+from ..snapshot.manifest import Manifest
+
+
+def provide_program(
+    saved: SavedServers,
+    manifest: Manifest,
+    stores: Sequence[Mapping[str, Any]],
+    directory: Path,
+    warn: Callable[[str], None],
+) -> str:
+    """Return the kit's program, or else the one on PATH, which may have any version. Raises CustodesError."""
+    name, version = choose_binary(NodeOptions(), manifest), manifest.get("vault_version") or ""
+    installed = find_installed(name)
+    for server in {get_program_entry(one)["sha256"]: one for one in saved.servers.values()}.values():
+        entry = get_program_entry(server)
+        with suppress(RecoveryError):
+            if installed and read_binary(installed)["sha256"] == entry["sha256"]:
+                return installed
+        if problem := find_program_problem(server, platform.machine(), version, saved.stored):
+            warn(f"Cannot use the kit's program: {problem}.")
+            continue
+        try:
+            path = str(server_files.download(stores, entry["sha256"], entry["size"], directory))
+        except StoreError as error:
+            warn(f"Cannot use the kit's program. {error}")
+            continue
+        with open_for_reading(path, own=True) as file:
+            os.fchmod(file.fileno(), 0o700)
+        return path
+    if not installed:
+        raise RestoredNodeError(
+            f"Cannot find {name} on PATH. Nothing was started. Install {version or 'the version of the cluster'} or a "
+            "newer one, or add -e vault_binary=FILE."
+        )
+    return installed

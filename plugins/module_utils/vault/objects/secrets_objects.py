@@ -1,0 +1,194 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the objects of a cluster, and describe them without their secret values. Source: Vault's API documentation."""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+import json
+import os
+import threading
+import time
+from collections.abc import Mapping
+from typing import Any, NamedTuple, Optional
+
+from ...base.errors import VaultApiError
+from ...base.times import parse_time
+from ...base.untrusted import DataError, check_types
+from ...vault_api.client import VaultClient
+from ...vault_api.fast_reads import FastReader
+from ...vault_api.listing import Entries, list_entries
+from ...vault_api.responses import invalid_response_error
+
+KV1, KV2, POLICY, ROLE, PKI_ROLE, ISSUER, MOUNT = "kv1", "kv2", "policy", "role", "pki_role", "issuer", "mount"
+SSH_ROLE = "ssh_role"
+ROLE_DIRECTORIES = {
+    **dict.fromkeys(("approle", "kubernetes", "jwt", "oidc"), "role/"),
+    **dict.fromkeys(("token", "ns_token"), "roles/"),
+    "userpass": "users/",
+}
+
+_MOUNT_FIELDS = ("type", "description", "config", "options", "local", "seal_wrap")
+_OLD_NAMES = ("policies", "ttl", "max_ttl", "period", "num_uses", "bound_cidrs", "bound_cidr_list")
+"""Deprecated role parameters, which repeat those that start with ``token_``."""
+_METADATA = {"current_version": int, "versions": {str: dict}, "updated_time": str}
+_DIGEST_KEY = os.urandom(32)
+"""The digest of a secret must not allow guessing the value, so it can be compared only within this process."""
+
+State = dict[str, Any]
+
+
+class Collection(NamedTuple):
+    """The objects of one kind in one mount.
+
+    Attributes:
+        path: the prefix of the objects' paths, as an operator writes them, such as ``secret/`` or ``auth/jwt/role/``.
+        uuid: the ID of the mount, which stays the same if the mount is moved.
+        type: the type of the mount.
+    """
+
+    kind: str
+    path: str
+    uuid: str = ""
+    type: str = ""
+
+    def get_api_path(self, name: str) -> str:
+        """Return the path at which the API lists a directory or describes an object."""
+        if self.kind == ISSUER and not name:
+            return f"{self.path[:-1]}s"
+        return f"{self.path}metadata/{name}" if self.kind == KV2 else self.path + name
+
+
+POLICIES = Collection(POLICY, "sys/policies/acl/")
+
+
+def list_collections(mounts: Mapping[str, State]) -> list[Collection]:
+    """Return the collections in the result of `Cluster.read_mounts`."""
+    collections = [POLICIES]
+    for key, mount in sorted(mounts.items()):
+        path = key.replace("sys/mounts/", "", 1) if key.startswith("sys/mounts/") else key[len("sys/") :]
+        kinds: dict[str, str] = {}
+        if key.startswith("sys/auth/"):
+            kinds = {ROLE: ROLE_DIRECTORIES[mount["type"]]} if mount["type"] in ROLE_DIRECTORIES else {}
+        elif mount["type"] in ("kv", "generic"):
+            kinds = {KV2 if (mount["options"] or {}).get("version") == "2" else KV1: ""}
+        elif mount["type"] == "pki":
+            kinds = {PKI_ROLE: "roles/", ISSUER: "issuer/"}
+        collections += [
+            Collection(kind, f"{path}/{name}", mount["uuid"], mount["type"]) for kind, name in kinds.items()
+        ]
+    return collections
+
+
+class Cluster:
+    """A cluster or a restored node, for any number of threads. Every method raises VaultError.
+
+    Args:
+        client: a client with a token. Each thread gets its own copy.
+        rate: maximum number of requests per second, or 0.
+        taken_at: for a snapshot, its Unix time. A version that has expired since then counts as live.
+    """
+
+    def __init__(self, client: VaultClient, rate: float = 0, taken_at: float = 0) -> None:
+        self._client, self._local, self._taken_at = client, threading.local(), taken_at
+        self._interval, self._next, self._lock = 1 / rate if rate else 0, 0.0, threading.Lock()
+
+    def _get_client(self) -> VaultClient:
+        if self._interval:
+            with self._lock:
+                turn = self._next = max(self._next + self._interval, time.monotonic())
+            time.sleep(max(0, turn - time.monotonic()))
+        if not hasattr(self._local, "client"):
+            self._local.client = VaultClient(self._client.connection, self._client.token)
+            self._local.reader = FastReader(self._local.client)
+        client: VaultClient = self._local.client
+        return client
+
+    def read(self, path: str, query: str = "", schema: Any = dict) -> Optional[dict[str, Any]]:
+        """Return the ``data`` at a path, or None if there is none. For `schema` see `check_types`."""
+        try:
+            client = self._get_client()
+            response = self._local.reader.get(path, query) or client.request("GET", path, params=query.lstrip("?"))
+            data = response.get("data")
+            check_types(data, schema)
+        except DataError as error:
+            raise invalid_response_error("GET", path, self._client.connection.url, error) from error
+        except VaultApiError as error:
+            if error.status == 404 and not error.errors:
+                return None
+            raise
+        return dict(data or {})
+
+    def list_keys(self, path: str) -> Entries:
+        """Return the entries below a path."""
+        return list_entries(lambda name, query: self.read(name, f"?{query}"), path, self._client.connection.url)
+
+    def write(self, path: str, body: Mapping[str, Any]) -> dict[str, Any]:
+        """Send a POST request, and return the ``data`` of the response."""
+        return dict(self._get_client().request("POST", path, json=body).get("data") or {})
+
+    def read_mounts(self) -> dict[str, State]:
+        """Return the UUID and the settings of each mount, by a path such as ``sys/mounts/secret``."""
+        return {
+            f"{table}/{path.rstrip('/')}": {"uuid": mount.get("uuid"), **{n: mount.get(n) for n in _MOUNT_FIELDS}}
+            for table in ("sys/mounts", "sys/auth")
+            for path, mount in (self.read(table, schema={str: {"type": str, "options": dict}}) or {}).items()
+        }
+
+    def list_names(self, collection: Collection, directory: str) -> list[str]:
+        """Return the entries of a directory. The name of a subdirectory ends with a slash."""
+        names = self.list_keys(collection.get_api_path(directory))
+        return [name for name in names if name and (collection, name) != (POLICIES, "root")]
+
+    def describe(self, collection: Collection, name: str) -> Optional[State]:
+        """Return the state of an object, or None if it does not exist. It contains no secret."""
+        data = self.read(collection.get_api_path(name), schema=_METADATA if collection.kind == KV2 else dict)
+        return None if data is None else describe(collection.kind, data, self._taken_at)
+
+
+def describe(kind: str, data: Mapping[str, Any], now: float = 0) -> State:
+    """Return the part of a response that a comparison needs."""
+    if kind == KV2:
+        number = data.get("current_version") or 0
+        version = (data.get("versions") or {}).get(str(number)) or {}
+        state = (
+            "live" if is_live(version, now) else "destroyed" if version.get("destroyed") or not version else "deleted"
+        )
+        deleted = parse_time(version.get("deletion_time")) if state == "deleted" else 0
+        # Vault does not record when a version was destroyed.
+        changed = 0 if state == "destroyed" else max(deleted, parse_time(version.get("created_time")))
+        destroyed = sorted(key for key, one in (data.get("versions") or {}).items() if (one or {}).get("destroyed"))
+        return {
+            "version": number,
+            "created": version.get("created_time"),
+            "state": state,
+            "changed": changed,
+            "destroyed": destroyed,
+        }
+    if kind == KV1:
+        return {"value": hmac.digest(_DIGEST_KEY, json.dumps(data, sort_keys=True).encode(), "sha256").hex()}
+    if kind == ISSUER:
+        return {"issuer_name": data.get("issuer_name")}
+    if kind == POLICY:
+        # OpenBao has further settings, such as an expiration.
+        return {name: value for name, value in data.items() if value and name not in ("name", "version", "modified")}
+    return {
+        name: value
+        for name, value in data.items()
+        if value not in (None, "", [], {}) and not (kind == ROLE and name in _OLD_NAMES)
+    }
+
+
+def is_live(version: Mapping[str, Any], now: float = 0) -> bool:
+    """Return whether a version of a KV version 2 secret is readable. Its deletion can be scheduled for later."""
+    is_deleted = 0 < parse_time(version.get("deletion_time")) <= (now or time.time())
+    return bool(version) and not (version.get("destroyed") or is_deleted)
+
+
+def fingerprint(kind: str, state: Optional[State]) -> str:
+    """Return a text by which another process can detect a change. For KV version 1, it only shows the existence."""
+    if state is None or kind == KV1:
+        return "absent" if state is None else "present"
+    return hashlib.sha256(json.dumps(state, sort_keys=True).encode()).hexdigest()[:32]

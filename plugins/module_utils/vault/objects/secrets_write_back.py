@@ -1,0 +1,167 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Write one object from a restored node back to the live cluster, and read it back.
+
+A write that was interrupted can be repeated: an object that already equals the snapshot is left alone.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import shlex
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple, Optional
+
+from ...base.errors import Code, SecretsError, VaultApiError
+from . import secrets_objects
+from .secrets_compare import UNDELETE, Difference
+from .secrets_objects import KV1, KV2, PKI_ROLE, POLICY, Cluster, Collection
+
+RESTORED, UNCHANGED, FAILED = "restored", "already restored", "failed"
+NOT_RESTORED = "not restored"
+DEFAULT_MAX_VERSIONS = 10
+_SETTINGS = ("max_versions", "cas_required", "delete_version_after", "custom_metadata", "metadata_cas_required")
+_CHANGED = "It has changed since the comparison, so it was not written. Run this again to compare it again."
+
+KeepCopy = Callable[[str, Mapping[str, Any]], str]
+"""Function that takes a path and its live content, stores them encrypted, and returns the name of the file."""
+
+
+class Outcome(NamedTuple):
+    """The result for one object. `todo` is what the operator must still do. `copy` holds the replaced content."""
+
+    result: str
+    version_after: Optional[int] = None
+    todo: str = ""
+    copy: str = ""
+    problem: str = ""
+
+
+def write_back(snapshot: Cluster, live: Cluster, difference: Difference, keep_copy: KeepCopy) -> Outcome:
+    """Restore one object. Raises SecretsError and VaultError."""
+    source, target = difference.source, difference.target
+    if source is None or target is None:
+        raise SecretsError("The comparison found no way to restore it.")
+    name = difference.path[len(target.path) :]
+    if difference.action == UNDELETE:
+        return _undelete(live, target, name, difference)
+    if difference.kind == KV2:
+        value = _read_version(snapshot, source, name, difference.snapshot_version)
+        settings = snapshot.read(source.get_api_path(name))
+        if value is None or settings is None:
+            raise SecretsError("The snapshot has no readable value for it.")
+        return _write_version(live, target, name, difference, value, settings)
+    return _replace(snapshot, live, source.get_api_path(name), target, difference, keep_copy)
+
+
+def _read_version(cluster: Cluster, collection: Collection, name: str, version: Optional[int]) -> Optional[Any]:
+    return (cluster.read(f"{collection.path}data/{name}", f"?version={version}") or {}).get("data")
+
+
+def _is_equal(one: object, other: object) -> bool:
+    """Compare as JSON, because Python takes true for 1."""
+    return json.dumps(one, sort_keys=True) == json.dumps(other, sort_keys=True)
+
+
+def _undelete(live: Cluster, target: Collection, name: str, difference: Difference) -> Outcome:
+    state, version = live.describe(target, name), difference.live_version
+    if state and (state["version"], state["state"]) == (version, "live"):
+        return Outcome(UNCHANGED, version)
+    if secrets_objects.fingerprint(KV2, state) != difference.seen:
+        raise SecretsError(_CHANGED)
+    live.write(f"{target.path}undelete/{name}", {"versions": [version]})
+    metadata = live.read(target.get_api_path(name)) or {}
+    if not secrets_objects.is_live((metadata.get("versions") or {}).get(str(version)) or {}):
+        raise SecretsError(f"Vault accepted the request to undelete version {version}, but it is still deleted.")
+    return Outcome(RESTORED, version)
+
+
+def _write_version(
+    live: Cluster, target: Collection, name: str, difference: Difference, value: Any, settings: Mapping[str, Any]
+) -> Outcome:
+    metadata = live.read(target.get_api_path(name))
+    state = metadata and secrets_objects.describe(KV2, metadata)
+    current = state["version"] if state else 0
+    is_done = bool(state and state["state"] == "live" and _is_equal(_read_version(live, target, name, current), value))
+    if not is_done:
+        if secrets_objects.fingerprint(KV2, state) != difference.seen:
+            raise SecretsError(_CHANGED)
+        _check_history(live, target, difference.path, metadata or {}, current)
+        try:
+            response = live.write(f"{target.path}data/{name}", {"data": value, "options": {"cas": current}})
+        except VaultApiError as error:
+            if error.cause is Code.WRITE_CONFLICT:
+                raise SecretsError(_CHANGED) from error
+            raise
+        current = response.get("version")
+        if not _is_equal(_read_version(live, target, name, current), value):
+            raise SecretsError(f"Version {current} was written, but reading it back returns another value.")
+    todo = ""
+    if difference.live_version is None:
+        wanted = {key: settings[key] for key in _SETTINGS if settings.get(key) not in (None, 0, "0s", {})}
+        if any((metadata or {}).get(key) != setting for key, setting in wanted.items()):
+            live.write(target.get_api_path(name), wanted)
+        if current != difference.snapshot_version:
+            todo = (
+                f"It was version {difference.snapshot_version}, and is now version {current}. Update pinned versions."
+            )
+    return Outcome(UNCHANGED if is_done else RESTORED, current, todo)
+
+
+def _check_history(live: Cluster, target: Collection, path: str, metadata: Mapping[str, Any], current: int) -> None:
+    """Refuse a write that makes Vault remove a version that is not destroyed, because that cannot be undone."""
+    if not current:
+        return
+    mount = live.read(f"{target.path}config", schema={"max_versions": int}) or {}
+    limit = max(metadata.get("max_versions") or 0, mount.get("max_versions") or 0) or DEFAULT_MAX_VERSIONS
+    versions = metadata["versions"].items()
+    if lost := [number for number, one in versions if int(number) <= current + 1 - limit and not one.get("destroyed")]:
+        raise SecretsError(
+            f"A new version would remove version {', '.join(lost)}, because max_versions is {limit}. It was not "
+            f"written. Raise the limit, then run this again: vault kv metadata put -max-versions={len(versions) + 1} "
+            f"{shlex.quote(path)}"
+        )
+
+
+def _replace(
+    snapshot: Cluster, live: Cluster, source_path: str, target: Collection, difference: Difference, keep_copy: KeepCopy
+) -> Outcome:
+    """Write an object that may have no check-and-set. A write between the read here and this write is lost."""
+    kind, path = difference.kind, difference.path
+    data = snapshot.read(source_path)
+    if data is None:
+        raise SecretsError("The snapshot has no readable value for it.")
+    wanted = secrets_objects.describe(kind, data)
+    body, todo = dict(data if kind == KV1 else wanted), ""
+    if difference.seen == "absent" and target.type == "approle":
+        body["role_id"] = (snapshot.read(f"{source_path}/role-id") or {}).get("role_id")
+        todo = f"It has its old role ID, but no secret ID. Issue new ones: vault write -f {shlex.quote(path)}/secret-id"
+    elif difference.seen == "absent" and target.type == "userpass":
+        # Vault creates no user without a password. This one is never stored or shown.
+        body["password"] = base64.b64encode(os.urandom(33)).decode()
+        todo = f"The user has a random password. Set a new one: vault write {shlex.quote(path)}/password password=-"
+    before = live.read(path)
+    state = None if before is None else secrets_objects.describe(kind, before)
+    if state == wanted:
+        return Outcome(UNCHANGED, todo=todo)
+    if secrets_objects.fingerprint(kind, state) != difference.seen:
+        raise SecretsError(_CHANGED)
+    if kind == POLICY and "version" in data:
+        body["cas"] = before["version"] if before else -1  # Only OpenBao has versions of policies.
+    elif kind == PKI_ROLE:
+        body.update({name: [] for name, value in data.items() if value == []})  # A missing list gets a default.
+    if state is not None and kind not in (KV1, POLICY):
+        # An update keeps the parameters that it does not name. This one can only be set when a role is created.
+        body = {**{name: type(value)() for name, value in state.items()}, **body}
+        body.pop("local_secret_ids", None)
+    copy = "" if before is None else keep_copy(path, before)
+    live.write(path, body)
+    after = secrets_objects.describe(kind, live.read(path) or {})
+    if after != wanted:
+        fields = ", ".join(sorted(name for name in {*after, *wanted} if after.get(name) != wanted.get(name)))
+        previous = f" The previous content is in {copy}." if copy else ""
+        raise SecretsError(f"It was written, but reading it back shows a difference in {fields}.{previous}")
+    return Outcome(RESTORED, todo=todo, copy=copy)

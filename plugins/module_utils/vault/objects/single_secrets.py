@@ -1,0 +1,386 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare a snapshot with the live cluster, and restore the objects that the operator has confirmed.
+
+The comparison is a file, because Ansible would mask and escape parts of the paths in a module's result.
+
+Source of the format: Ansible's documentation, "Ansible Vault payload format 1.1 - 1.2". A module cannot import
+Ansible's own implementation.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+import json
+import os
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from ...base.errors import CustodesError, SecretsError, VaultConfigError
+from ...base.files import append_line, new_file, read_own_json, write_json
+from ...base.text import escape_line
+from ...base.times import format_now, parse_time
+from ...vault_api.client import VaultClient
+from ...vault_api.login.generate_root import generate_root
+from ...vault_api.nodes.cluster_name import read_cluster_name
+from ...vault_api.nodes.health import read_health
+from ..catalog.fetch import FetchResult
+from ..catalog.lineage import Relation, identify, identify_cluster, relate
+from ..catalog.request import Request
+from ..catalog.retrieval import describe_compared
+from ..sandbox.node import download, restored_node
+from ..sandbox.node_options import NODE_SPEC, NodeOptions
+from ..sandbox.workspace import workspace
+from ..snapshot.chosen import Replay, get_moment
+from ..snapshot.manifest import taken_by
+from ..stores import STORES_SPEC, open_store
+from ..stores.base import Store
+from . import secrets_compare
+from .engines.plan import KEY_KINDS, Plan
+from .engines.sides import OpenStorage
+from .engines.writer import Writer, sort_for_restore
+from .secrets_compare import ITEM_ERRORS, NEWER, SAME, UNREADABLE, Difference, Selection
+from .secrets_objects import KV2, Cluster, Collection
+from .secrets_write_back import FAILED, RESTORED, Outcome
+
+COMPARISON, PROGRESS, RECORD = "comparison.json", "progress.txt", "record.jsonl"
+JOB_SPEC: dict[str, dict[str, Any]] = {
+    **STORES_SPEC,
+    **NODE_SPEC,
+    "directory": {"type": "path", "required": True},
+    "max_requests_per_second": {"type": "float", "default": 500.0},
+}
+PUBLIC_FIELDS = ("path", "kind", "status", "detail", "action", "grants_access", "snapshot_version", "live_version")
+
+
+def encrypt(plaintext: bytes, password: str) -> bytes:
+    """Return the content of an Ansible Vault file. Raises SecretsError if the package cryptography is missing."""
+    try:
+        from cryptography.hazmat.primitives import ciphers, padding  # noqa: PLC0415 - most restores replace nothing
+    except ImportError as error:
+        raise SecretsError(
+            "Cannot encrypt a copy of the live value. Install the Python package cryptography."
+        ) from error
+    salt = os.urandom(32)
+    keys = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, 10_000, 80)
+    padder = padding.PKCS7(128).padder()
+    encryptor = ciphers.Cipher(ciphers.algorithms.AES(keys[:32]), ciphers.modes.CTR(keys[64:])).encryptor()
+    ciphertext = encryptor.update(padder.update(plaintext) + padder.finalize()) + encryptor.finalize()
+    parts = (salt, hmac.digest(keys[32:64], ciphertext, "sha256"), ciphertext)
+    payload = "\n".join(part.hex() for part in parts).encode().hex()
+    lines = (payload[start : start + 80] for start in range(0, len(payload), 80))
+    return "".join(f"{line}\n" for line in ("$ANSIBLE_VAULT;1.1;AES256", *lines)).encode()
+
+
+class Sides(NamedTuple):
+    """`no_keys` is the reason why the keys of the engines cannot return, or ""."""
+
+    snapshot: Cluster
+    live: Cluster
+    no_keys: str
+
+
+@dataclass(frozen=True)
+class Job:
+    """What both steps need.
+
+    Attributes:
+        log_in: returns a context manager with a client of the live cluster. A restore can outlast a token.
+        directory: the directory for the comparison, the record and the encrypted copies.
+        rate: maximum number of requests per second to the live cluster, or 0.
+    """
+
+    log_in: Callable[[], Any]
+    stores: Sequence[Store]
+    node: NodeOptions
+    directory: Path
+    rate: float
+    environ: Mapping[str, str]
+
+    @classmethod
+    def from_options(cls, options: Mapping[str, Any], log_in: Callable[[], Any], environ: Mapping[str, str]) -> Job:
+        """Return the job for the options of JOB_SPEC. Raises ConfigError and StoreError."""
+        stores, rate = list(map(open_store, options["stores"])), max(options["max_requests_per_second"], 0)
+        return cls(log_in, stores, NodeOptions.from_options(options), Path(options["directory"]), rate, environ)
+
+    @contextmanager
+    def open_sides(
+        self, request: Request, check: Callable[[FetchResult], None], repeats: Replay | None = None
+    ) -> Iterator[Sides]:
+        """Yield the restored snapshot and the live cluster. `check` can refuse the snapshot before it is restored."""
+        options = replace(self.node, opens_storage=bool(self.node.key_shares))
+        with workspace(self.node.directory) as work:
+            self.report(f"Downloading the snapshot {request.text}.")
+            snapshot = download(self.stores, request, work, repeats=repeats)
+            check(snapshot)
+            self.report(f"Restoring {snapshot.title} on an isolated node.")
+            with restored_node(options, snapshot, self.environ) as node, self.log_in() as client:
+                taken_at = parse_time(get_moment(snapshot.to_dict()))
+                live = Cluster(client.for_leader(), self.rate)
+                try:
+                    sides = Sides(self._open_storage(node.client, client, taken_at), live, "")
+                except (SecretsError, VaultConfigError) as error:
+                    sides = Sides(Cluster(node.client, self.rate, taken_at), live, str(error))
+                yield sides
+
+    def _open_storage(self, node: VaultClient, live: VaultClient, taken_at: float) -> OpenStorage:
+        """Raise SecretsError or VaultConfigError if keys must not or cannot return."""
+        if not self.node.key_shares:
+            raise SecretsError("They need the key shares, for example in vault_key_shares.")
+        root = VaultClient(replace(node.connection, namespace=None), node.token)
+        # The ID is in the data, so a recovered successor has it too. A manifest could be missing or wrong.
+        cluster_id = read_health(root).cluster_id
+        if not cluster_id or cluster_id != read_health(live).cluster_id:
+            raise SecretsError("They go only to the cluster that the snapshot is from, or to its recovered successor.")
+        if self.node.restored_role_id:
+            root.token = generate_root(VaultClient(root.connection), self.node.key_shares)
+        return OpenStorage(VaultClient(node.connection, root.token), root, self.rate, taken_at)
+
+    def report(self, text: str) -> None:
+        """Append a line to the progress file, because a module cannot print while it runs."""
+        append_line(self.directory / PROGRESS, f"{format_now()} {escape_line(text)}")
+
+    def identify(self) -> dict[str, Any]:
+        """Return the live cluster and the identity that this run has there."""
+        client: VaultClient
+        with self.log_in() as client:
+            health, token = read_health(client), client.request("GET", "auth/token/lookup-self").get("data") or {}
+            name = read_cluster_name(client, health)
+        return {
+            "cluster": {
+                "name": name or "vault",
+                "id": health.cluster_id,
+                "namespace": self.node.namespace,
+            },
+            "operator": {**taken_by(), **{name: token.get(name) for name in ("display_name", "entity_id")}},
+        }
+
+
+def run_comparison(job: Job, request: Request, selection: Selection, *, allow_other_cluster: bool) -> dict[str, Any]:
+    """Compare, write the file COMPARISON, and return the module's result. Raises CustodesError."""
+    cluster = job.identify()["cluster"]
+    facts: dict[str, object] = {}
+
+    def check(snapshot: FetchResult) -> None:
+        facts.update({key: snapshot.to_dict()[key] for key in ("name", "store", "taken_at", "sha256", "rejected")})
+        if snapshot.replay:
+            facts["replay"] = snapshot.replay
+        origin = identify(snapshot.manifest or {})
+        relation = relate(origin, identify_cluster(cluster["id"], cluster["name"]))
+        if relation is Relation.OTHER and not allow_other_cluster:
+            raise SecretsError(
+                f"Cannot compare {facts['name']}: it is from the cluster {origin.cluster_id}, but the live cluster is "
+                f"{cluster['id']}. Nothing was changed. Check the address and the store, or set allow_other_cluster."
+            )
+        if relation is Relation.COPY:
+            snapshot.warnings.append(
+                f"{facts['name']} is from {origin.name}, but the live cluster is named {cluster['name']}. Check that "
+                "it is not from a copy before you restore a secret."
+            )
+        facts["warnings"] = [*snapshot.list_warnings(), *snapshot.ignored]
+
+    with job.open_sides(request, check) as sides:
+        plan = Plan(sides.snapshot, sides.live, selection, sides.no_keys)
+        counts, differences = secrets_compare.summarize(
+            plan.compare(), selection, lambda count: job.report(f"Compared {count}.")
+        )
+    if not any(counts.values()):
+        raise SecretsError(
+            f"No object in {facts['name']} or in the live cluster matches the paths. Nothing was changed. Write a path "
+            "as for 'vault kv get', without data/, such as secret/app/db. End a directory with a slash. Give several "
+            f"paths as a list. {' '.join(plan.notes)}".rstrip()
+        )
+    header = {
+        "comparison_id": os.urandom(8).hex(),
+        "compared_at": format_now(),
+        "cluster": cluster,
+        "snapshot": facts,
+        "counts": counts,
+    }
+    write_json(job.directory / COMPARISON, {**header, "differences": [one._asdict() for one in differences]})
+    restorable = [one for one in differences if one.action]
+    return {
+        **header,
+        "changed": False,
+        "differences": describe_differences(differences),
+        "table": [*secrets_compare.format_table(differences, counts), *map(escape_line, plan.notes)],
+        "restorable": len(restorable),
+        "unrestorable": sum(_is_unrestorable(one, counts) for one in differences),
+        "confirmations": _list_confirmations(restorable, cluster),
+        "questions": {one.path: _format_question(one) for one in restorable if one.grants_access},
+        "grants": [one.path for one in restorable if one.grants_access],
+        "replaces": [one.path for one in restorable if _replaces(one)],
+    }
+
+
+def _format_question(difference: Difference) -> str:
+    if difference.kind in KEY_KINDS:
+        doubt = f"({difference.detail}) may have been destroyed"
+    else:
+        doubt = "may grant access that was withdrawn"
+    return f"{difference.path} {doubt} on purpose. To restore it, type yes"
+
+
+def _is_unrestorable(difference: Difference, counts: Mapping[str, int]) -> bool:
+    # A token for secrets and roles need not read the keys that only a wildcard has selected beside them.
+    is_optional = difference.is_added and difference.status == UNREADABLE and bool(counts[SAME])
+    return not (difference.action or difference.status == NEWER or is_optional)
+
+
+def _list_confirmations(restorable: Sequence[Difference], cluster: Mapping[str, Any]) -> list[str]:
+    """Return the confirmation for all objects. A call that does not know keys and mounts confirms only the others."""
+    others = sum(not one.is_added for one in restorable)
+    return [f"{count} {cluster['name']}" for count in dict.fromkeys([len(restorable), *filter(None, [others])])]
+
+
+def describe_differences(differences: Sequence[Difference]) -> list[dict[str, Any]]:
+    """Return the differences for a module's result."""
+    return [{name: getattr(one, name) for name in PUBLIC_FIELDS} for one in differences]
+
+
+def _replaces(difference: Difference) -> bool:
+    return difference.kind != KV2 and difference.seen != "absent"
+
+
+def _load(path: Path) -> tuple[dict[str, Any], list[Difference]]:
+    try:
+        content = read_own_json(path)
+        rows = (row for row in content.pop("differences") if row["action"])
+        return content, [
+            Difference(**{**row, "source": Collection(*row["source"]), "target": Collection(*row["target"])})
+            for row in rows
+        ]
+    except (FileNotFoundError, LookupError, TypeError) as error:
+        raise SecretsError(f"{path} is missing or invalid. Nothing was changed. Run the comparison first.") from error
+
+
+def run_restore(
+    job: Job, comparison_id: str, confirm: str, grants: Sequence[str], password: str, *, check_mode: bool
+) -> dict[str, Any]:
+    """Restore the objects of the last comparison, and return the module's result.
+
+    Args:
+        comparison_id: the ID of the comparison that the operator has seen.
+        confirm: the number of restorable objects and the name of the cluster, separated by a space. The number
+            without the added results, which are keys and what needs a missing mount, leaves those out.
+        grants: the paths that the operator has confirmed although they may grant access. The others are skipped.
+        password: the password for the copies of replaced content.
+
+    Raises:
+        CustodesError: nothing was restored. If single objects fail, the result has ``failed`` instead.
+    """
+    comparison, differences = _load(job.directory / COMPARISON)
+    if comparison.get("comparison_id") != comparison_id:
+        raise SecretsError(
+            f"Another run has replaced the comparison in {job.directory}. Nothing was changed. Run this again, and "
+            "give each simultaneous run its own directory."
+        )
+    identity, cluster = job.identify(), comparison["cluster"]
+    if identity["cluster"] != cluster:
+        raise SecretsError(f"The comparison is for {cluster}, not for {identity['cluster']}. Nothing was changed.")
+    answer, accepted = " ".join(confirm.split()), _list_confirmations(differences, cluster)
+    if answer not in accepted:
+        raise SecretsError(f"The confirmation is not '{accepted[0]}'. Nothing was changed.")
+    counted = [one for one in differences if answer == accepted[0] or not one.is_added]
+    chosen = sort_for_restore([one for one in counted if not one.grants_access or one.path in grants])
+    if not password and (first := next(filter(_replaces, chosen), None)):
+        raise SecretsError(
+            f"Cannot replace {first.path} without a password for the encrypted copy of its live content. Nothing was "
+            "changed. Enter one, or set vault_secrets_copy_password (module option copy_password)."
+        )
+    chosen_paths = {one.path for one in chosen}
+    skipped = [one.path for one in differences if one.path not in chosen_paths]
+    if skipped and not chosen:
+        raise SecretsError(
+            f"Nothing was changed. These objects may grant access, and were not confirmed: {', '.join(skipped)}. "
+            "Answer yes for each one, or list them in vault_secrets_confirm_grants (module option confirm_grants)."
+        )
+    if check_mode or not chosen:
+        return {"changed": bool(chosen), "objects": [], "unconfirmed": skipped, "summary": []}
+
+    def check(snapshot: FetchResult) -> None:
+        if snapshot.to_dict()["sha256"] != comparison["snapshot"]["sha256"]:
+            subject = "The log of " * ("replay" in comparison["snapshot"]) + snapshot.copy.entry.name
+            problem = f"{subject} was replaced after the comparison. Nothing was changed."
+            raise SecretsError(" ".join([problem, *snapshot.log_notes]))
+
+    def record(event: str, **facts: Any) -> None:
+        append_line(job.directory / RECORD, json.dumps({"time": format_now(), "event": event, **facts}))
+
+    def keep_copy(path: str, content: Mapping[str, Any]) -> str:
+        file = job.directory / f"replaced-{time.time_ns()}.vault"
+        with new_file(file) as output:
+            output.write(encrypt(json.dumps({"path": path, "data": content}).encode(), password))
+        return str(file)
+
+    rows = []
+    compared = Request.named(comparison["snapshot"]["name"])
+    with job.open_sides(compared, check, comparison["snapshot"].get("replay")) as sides:
+        writer = Writer(sides.snapshot, sides.live, keep_copy)
+        record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), unconfirmed=skipped)
+        for number, one in enumerate(chosen, 1):
+            facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
+            record("writing", **facts, snapshot_version=one.snapshot_version)
+            try:
+                outcome, is_fatal = writer.write(one), False
+            except CustodesError as error:
+                outcome = Outcome(FAILED, problem=str(error))
+                is_fatal = not isinstance(error, (SecretsError, *ITEM_ERRORS))
+            rows.append({**facts, **outcome._asdict()})
+            record("written", **rows[-1])
+            job.report(f"{number} of {len(chosen)}: {one.path}: {outcome.result}.")
+            if is_fatal:
+                break
+        record("finished")
+    return _summarize(rows, skipped, len(chosen) - len(rows), job.directory / RECORD)
+
+
+def _summarize(rows: list[dict[str, Any]], skipped: list[str], untried: int, record: Path) -> dict[str, Any]:
+    counts = Counter(row["result"] for row in rows) + Counter({"not confirmed": len(skipped), "not tried": untried})
+    problems = [f"{row['path']}: {row['problem']}" for row in rows if row["problem"]]
+    lines = [
+        f"Objects: {', '.join(f'{count} {result}' for result, count in counts.items())}. The record is {record}.",
+        *(f"{path} was not restored, because it was not confirmed." for path in skipped),
+        *(f"To do for {row['path']}: {row['todo']}" for row in rows if row["todo"]),
+        *(f"{row['path']} was replaced. Its previous content is in {row['copy']}." for row in rows if row["copy"]),
+    ]
+    result = {"changed": bool(counts[RESTORED] or problems), "objects": rows, "unconfirmed": skipped, "summary": lines}
+    if problems:
+        message = (
+            f"Cannot restore every object. {' '.join(problems[:10])} {lines[0]} Fix the cause, and run this again."
+        )
+        message = "\n".join([message, *(line for line in lines if line.startswith("To do"))])
+        result.update(failed=True, msg=message, error_type=SecretsError.__name__)
+    return result
+
+
+def compare_snapshots(
+    sources: Sequence[tuple[Sequence[Store], Request]],
+    node: NodeOptions,
+    selection: Selection,
+    environ: Mapping[str, str],
+) -> dict[str, Any]:
+    """Restore two snapshots one after the other, and compare their objects. Raises CustodesError."""
+    with workspace(node.directory) as work, restored_node(node, download(*sources[0], work), environ) as first:
+        old = secrets_compare.Recording(Cluster(first.client), selection)
+    with workspace(node.directory) as work, restored_node(node, download(*sources[1], work), environ) as second:
+        results = secrets_compare.compare(old, Cluster(second.client), selection)
+        counts, differences = secrets_compare.summarize(
+            (one._replace(grants_access=False) for one in results), selection
+        )
+    return {
+        "snapshots": [one.snapshot.copy.entry.name for one in (first, second)],
+        "counts": counts,
+        "differences": [{name: getattr(one, name) for name in PUBLIC_FIELDS[:4]} for one in differences],
+        "table": [
+            *describe_compared(first.snapshot, second.snapshot),
+            *secrets_compare.format_table(differences, counts),
+        ],
+    }

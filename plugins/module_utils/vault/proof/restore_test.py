@@ -1,0 +1,394 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Restore the newest snapshot on an isolated node, check its content, and store the result."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any, Optional, TypedDict, cast
+
+from ...base import textfile
+from ...base.durations import SECONDS
+from ...base.errors import (
+    BusyError,
+    ConfigError,
+    ContentError,
+    CustodesError,
+    FileError,
+    NodeStartError,
+    RestoredNodeError,
+    VaultPermissionError,
+)
+from ...base.files import read_own_json, write_json
+from ...base.formats import check_format
+from ...base.settings import Kind, read
+from ...base.times import format_now
+from ...base.untrusted import sanitize
+from ...vault_api.mounts.secrets import check_secret
+from ..backup.restore_schedule import ROUND_SECONDS, end_schedule, find_overdue_time
+from ..catalog.copies import isolate_store, iter_valid_copies, sort_newest_first
+from ..catalog.evidence import add_trial, read_record, summarize_found
+from ..catalog.fetch import FetchResult
+from ..catalog.history import EMPTY, judge_newest, read_history
+from ..catalog.inventory import get_likely_time, take_inventory
+from ..catalog.passed_over import omit_described
+from ..catalog.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_last_passed_test, list_own, make_trial
+from ..catalog.request import NEWEST, Request
+from ..catalog.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
+from ..node import agent_units
+from ..objects import secrets_compare, secrets_objects
+from ..sandbox.node import Restored, download, restored_node
+from ..sandbox.node_options import NODE_SPEC, NodeOptions
+from ..sandbox.workspace import workspace
+from ..snapshot import manifest as manifests
+from ..snapshot.manifest import known_dependencies
+from ..stores import open_store
+from ..stores.base import Store, get_restore_test_name
+from ..stores.options import parse_stores
+from .local_server import LocalServer, run_program
+from .mount_check import check_mounts
+
+STATE_FORMAT = 1
+MIN_COMPARED_SECRETS = 10
+"""In a mount with fewer secrets, a loss of half of them can be ordinary work."""
+_TYPES: dict[str, Kind] = {"list": list, "dict": dict, SECONDS: SECONDS}
+
+
+class Report(TypedDict, total=False):
+    """The report of a run. ``last_passed`` and ``secrets`` are from the last run that passed."""
+
+    format: int
+    last_passed: int
+    seconds: int
+    started: str
+    result: str
+    snapshot: str | None
+    problem: str | None
+    secrets: dict[str, int]
+    warnings: list[str]
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The configuration of the restore test. `max_key_loss_percent` is the largest loss of secrets in one mount.
+
+    `server` is set on a Vault node.
+    """
+
+    stores: Sequence[Store]
+    node: NodeOptions
+    canaries: Sequence[str]
+    max_key_loss_percent: float
+    state_file: Path
+    metrics_file: Optional[str]
+    server: Optional[LocalServer] = None
+
+    def get_node(self) -> NodeOptions:
+        """Return the options of the restored node. Raises CustodesError."""
+        return self.server.complete(self.node) if self.server else self.node
+
+    @classmethod
+    def from_config(cls, config: Mapping[str, Any]) -> Settings:
+        """Validate a configuration. Raises ConfigError and StoreError."""
+        spec: dict[str, tuple[Kind, Any]] = {
+            "stores": ((list, dict, str), []),
+            "node": (dict, {}),
+            "canaries": (list, []),
+            "max_key_loss_percent": (float, 50),
+            "state_directory": (str, "/var/lib/custodes/restore-test"),
+            "metrics_file": (str, None),
+            "server": (dict, None),
+        }
+        values = read(config, "", spec)
+        node_spec = {name: (_TYPES.get(option["type"], str), None) for name, option in NODE_SPEC.items()}
+        node = read(values["node"], "node", {**node_spec, "namespace": (str, None)})
+        if node["key_shares"]:
+            raise ConfigError(
+                "An unattended restore test accepts no key shares, because this host would then hold the keys to all "
+                "secrets. Use a cluster with auto-unseal, or test it in the quarterly drill."
+            )
+        for name in ("stores", "canaries"):
+            if not values[name]:
+                raise ConfigError(f"Configuration option '{name}' is empty. A restore test needs at least one entry.")
+        return cls(
+            [open_store(store) for store in parse_stores(values["stores"], "stores")],
+            NodeOptions.from_options(node),
+            list(map(str, values["canaries"])),
+            values["max_key_loss_percent"],
+            Path(values["state_directory"], "state.json"),
+            values["metrics_file"],
+            LocalServer.from_config(values["server"]) if values["server"] else None,
+        )
+
+
+def read_last_report(settings: Settings) -> Report:
+    """Return the report of the last run, or {}. Raises FileError if a later release wrote it."""
+    try:
+        report = read_own_json(settings.state_file)
+    except (FileNotFoundError, FileError):
+        return {}
+    check_format(report, settings.state_file, STATE_FORMAT)
+    return cast("Report", report)
+
+
+def clean(settings: Settings) -> None:
+    """Remove what a killed run has left, unless a node is running. Raises FileError."""
+    with suppress(BusyError), workspace(settings.node.directory, is_scheduled=True):
+        pass
+
+
+def retire(settings: Settings) -> None:
+    """Record in the stores that the test is being removed. Raises FileError."""
+    for store in settings.stores:
+        end_schedule(store)
+
+
+def skip_unless_due(settings: Settings) -> str:
+    """Return why this node leaves the test to another node, or "". Raises CustodesError.
+
+    The metrics of such a node show the last test of any node, so that an alert fires if no node runs the test.
+    """
+    if settings.server is None:
+        return ""
+    history = EMPTY
+    # The test itself reports a store that does not work.
+    with suppress(FileError):
+        history = read_history(settings.stores[0])
+    tests = [trial for trial in history["trials"] if trial["by"] == RESTORE_TEST]
+    last_test = judge_newest({**history, "trials": tests}, settings.server.logins_since)
+    is_recent = time.time() - last_test.proven_at < ROUND_SECONDS
+    is_due = not is_recent or not judge_newest(history, 0).proof or Path(agent_units.RESTORE_TEST_REQUEST).exists()
+    reason = settings.server.find_obstacle() if is_due else "a restore test has recently passed"
+    if reason and settings.metrics_file:
+        last = find_last_passed_test(tests, history["snapshot"])
+        passed_at, seconds = (int(last["ended_at"]), last["seconds"]) if last else (0, 0)
+        textfile.write(settings.metrics_file, _render(_describe_last_pass(passed_at, seconds)))
+    return reason
+
+
+def run(
+    settings: Settings,
+    environ: Mapping[str, str],
+    *,
+    accept_loss: bool = False,
+    must_start: bool = True,
+    is_scheduled: bool = True,
+) -> Report:
+    """Test the newest snapshot, write the state and the metrics, and return the report.
+
+    Args:
+        accept_loss: do not compare the number of secrets with the last run that passed.
+        must_start: if False, raise NodeStartError and record nothing, because the KMS need not accept this machine.
+        is_scheduled: whether the run of an operator may stop this process. It must not stop a worker of Ansible.
+
+    Raises:
+        BusyError: an operator uses the restored node. Nothing is recorded.
+        FileError: the state or the metrics cannot be written.
+    """
+    started = time.monotonic()
+    previous: Report = sanitize(read_last_report(settings), {"last_passed": int, "secrets": {str: int}})
+    report: Report = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
+    report["format"] = STATE_FORMAT
+    report["started"] = format_now()
+    snapshot, checks, log_problem = None, [RESTORE], ""
+    try:
+        try:
+            with workspace(settings.node.directory, is_scheduled=is_scheduled) as directory:
+                snapshot = _download_newest(settings.stores, directory, report)
+                counts = _restore(settings, snapshot, environ, report["warnings"])
+        except CustodesError as error:
+            if snapshot is None or not snapshot.replay:
+                raise
+            # Only a test of the stored snapshot itself may judge that snapshot.
+            log_problem = str(error)
+            with workspace(settings.node.directory, is_scheduled=is_scheduled) as directory:
+                snapshot = download(settings.stores, Request.named(snapshot.copy.entry.name), directory)
+                counts = _restore(settings, snapshot, environ, report["warnings"])
+        baseline = {} if accept_loss else _find_baseline(settings.stores, snapshot, report)
+        checks.append(COUNTS)
+        _check_losses(baseline, counts, settings.max_key_loss_percent)
+        report.update({"last_passed": int(time.time()), "secrets": counts})
+    except BusyError:
+        raise
+    except CustodesError as error:
+        if isinstance(error, NodeStartError) and not must_start:
+            raise
+        report.update({"result": DAMAGED if isinstance(error, ContentError) else FAILED, "problem": str(error)})
+    report["seconds"] = round(time.monotonic() - started)
+    _publish(settings.stores, snapshot, report, _make_trial(settings, snapshot, report, checks))
+    if log_problem and report["result"] == PASSED:
+        problem = f"{report['snapshot']} passes only without its archived log, so recover it by name. {log_problem}"
+        report.update({"result": FAILED, "problem": problem})
+    if settings.metrics_file:
+        textfile.write(settings.metrics_file, render_metrics(report))
+    write_json(settings.state_file, report)
+    return report
+
+
+def _restore(
+    settings: Settings, snapshot: FetchResult, environ: Mapping[str, str], warnings: list[str]
+) -> dict[str, int]:
+    """Restore and check a snapshot, and return its numbers of secrets."""
+    warnings += snapshot.describe_skipped()
+    warnings += omit_described(snapshot.log_notes, snapshot.to_dict())
+    with restored_node(settings.get_node(), snapshot, environ) as node:
+        _check_content(node, settings.canaries, warnings)
+        return _count_secrets(secrets_objects.Cluster(node.client), warnings)
+
+
+def _download_newest(stores: Sequence[Store], directory: Path, report: Report) -> FetchResult:
+    """Download the recovery's choice. If that has fallen back to an older snapshot, try the newest one instead."""
+    newest = report["snapshot"] = _find_newest(stores)
+    found = download(stores, NEWEST, directory)
+    chosen = found.copy.entry.name
+    if chosen != newest and any(rejection["name"] == newest for rejection in found.rejected):
+        return download(stores, Request.named(newest), directory)
+    report["snapshot"] = chosen
+    return found
+
+
+def _find_newest(stores: Sequence[Store]) -> str:
+    inventory, now = take_inventory(stores), datetime.now(timezone.utc)
+    for copy, _manifest in iter_valid_copies(inventory.own, now):
+        return copy.entry.name
+    if inventory.foreign and not inventory.own:
+        likely = (
+            replace(copy, entry=replace(copy.entry, taken_at=get_likely_time(copy))) for copy in inventory.foreign
+        )
+        return sort_newest_first(likely, now, verified_only=False)[0].entry.name
+    problem = f"There is no verified snapshot in {', '.join(store.label for store in stores)}."
+    raise RestoredNodeError(" ".join([problem, *inventory.notes]))
+
+
+def _check_content(node: Restored, canaries: Sequence[str], warnings: list[str]) -> None:
+    manifest, info = node.snapshot.manifest or {}, node.snapshot.info
+    problems = [str(one.problem) for path in canaries if not (one := check_secret(node.client, path)).readable]
+    if any("decryption failed" in problem for problem in problems):
+        raise ContentError(f"The snapshot was restored, but a canary cannot be decrypted: {' '.join(problems)}")
+    if info and manifest.get("key_counts") not in (None, info.key_counts):
+        problems.append("The numbers of storage keys differ from those in the manifest.")
+    dependencies = known_dependencies(manifest)
+    expected = {mount["path"] for mount in dependencies["mounts"] or ()}
+    if node.snapshot.replay and "mounts" in dependencies["unreadable"]:
+        warnings.append(f"The mounts were not compared. {dependencies['unreadable']['mounts']}")
+    elif expected and not node.client.connection.namespace:
+        with suppress(VaultPermissionError):
+            found = (
+                key.removeprefix("sys/").removeprefix("mounts/")
+                for key in secrets_objects.Cluster(node.client).read_mounts()
+            )
+            if missing := expected - {f"{path}/" for path in found}:
+                problems.append(f"The manifest lists mounts that the snapshot lacks: {', '.join(sorted(missing))}.")
+    else:
+        warnings.append("The mounts were not compared, because the manifest does not list them.")
+    mounts = check_mounts(node)
+    warnings += mounts.warnings
+    if problems := [*problems, *mounts.problems]:
+        raise RestoredNodeError(f"The snapshot was restored, but it failed a check. {' '.join(problems)}")
+
+
+def _count_secrets(cluster: secrets_objects.Cluster, warnings: list[str]) -> dict[str, int]:
+    """Return the number of secrets in each KV mount that the login can list."""
+    try:
+        collections = secrets_objects.list_collections(cluster.read_mounts())
+    except VaultPermissionError:
+        warnings.append("Mounts and secrets were not compared, because the login cannot read sys/mounts and sys/auth.")
+        return {}
+    counts = {}
+    for collection in (one for one in collections if one.kind in (secrets_objects.KV1, secrets_objects.KV2)):
+        count = hidden = 0
+        for name in secrets_compare.walk([(cluster, collection)], secrets_compare.Selection(["*"]), collection.path):
+            count, hidden = count + isinstance(name, str), hidden + (not isinstance(name, str))
+        counts[collection.path] = count
+        if hidden:
+            warnings.append(f"The login cannot list {hidden} directories in {collection.path}.")
+    return counts
+
+
+def _find_baseline(stores: Sequence[Store], snapshot: FetchResult, report: Report) -> dict[str, int]:
+    """Return the numbers of secrets of the last pass on any host. This host may have been unable to store its own."""
+    trials: list[Trial] = []
+    for store in stores:
+        try:
+            trials += read_record(store)
+        except FileError as error:
+            report["warnings"].append(f"The secrets were not compared with the tests in {store.label}: {error}")
+    counted = [trial for trial in list_own(trials, summarize_found(snapshot)) if COUNTS in trial["passed"]]
+    is_newer = bool(counted) and counted[-1]["ended_at"] >= report["last_passed"]
+    return counted[-1]["secrets"] if is_newer else report["secrets"]
+
+
+def _check_losses(previous: Mapping[str, int], counts: Mapping[str, int], max_percent: float) -> None:
+    losses = [
+        f"{path} has {counts.get(path, 0)} instead of {before}"
+        for path, before in previous.items()
+        if before >= MIN_COMPARED_SECRETS and counts.get(path, 0) < before * (1 - max_percent / 100)
+    ]
+    if losses:
+        raise RestoredNodeError(
+            f"The snapshot was restored, but it has far fewer secrets than the last one that passed: "
+            f"{'; '.join(losses)}. If that is expected, run `custodes restore-test --run --accept-loss` as root "
+            "on a host of the restore test."
+        )
+
+
+def _make_trial(settings: Settings, snapshot: FetchResult | None, report: Report, checks: Sequence[str]) -> Trial:
+    now = time.time()
+    trial = make_trial(RESTORE_TEST, now, summarize_found(snapshot) if snapshot else {})
+    trial["seconds"] = report["seconds"]
+    if report["problem"]:
+        trial.update({"failed": [*checks], "problem": report["problem"]})
+    else:
+        trial.update({"passed": [*checks], "secrets": report["secrets"]})
+    if not settings.node.key_shares:
+        trial["overdue_at"] = find_overdue_time(run_program, f"{agent_units.RESTORE_TEST}.timer", now)
+    return trial
+
+
+def _publish(stores: Sequence[Store], snapshot: FetchResult | None, report: Report, trial: Trial) -> None:
+    for store in stores:
+        try:
+            # A listing shows a result only with a manifest, and the tool that made the snapshot would never delete it.
+            if snapshot and snapshot.manifest is not None:
+                _write_beside(store, snapshot, report)
+            add_trial(store, trial)
+        except CustodesError as error:
+            report["warnings"].append(f"The result was not stored in {store.label}: {error}")
+
+
+def _write_beside(store: Store, snapshot: FetchResult, report: Report) -> None:
+    result = {name: report[name] for name in ("result", "seconds", "problem")}
+    stored = snapshot.base or snapshot
+    result.update(format=manifests.FORMAT, tested_at=report["started"], sha256=stored.to_dict()["sha256"])
+    with isolate_store(store):
+        if any(entry.name == report["snapshot"] for entry in store.list_snapshots()):
+            store.write_manifest(get_restore_test_name(snapshot.copy.entry.name), result)
+
+
+def render_metrics(report: Report) -> str:
+    """Return the content of the metrics file."""
+    results = [({"result": name}, name == report["result"]) for name in RESULTS]
+    seconds_of_pass = report["seconds"] if report["result"] == PASSED else 0
+    families: list[textfile.Family] = [
+        *_describe_last_pass(report["last_passed"], seconds_of_pass),
+        ("restore_duration_seconds", "Duration of the last restore test.", [({}, report["seconds"])]),
+        ("restore_result", "1 if the result label matches the last restore test, otherwise 0.", results),
+    ]
+    return _render(families)
+
+
+def _describe_last_pass(passed_at: int, seconds: int) -> list[textfile.Family]:
+    return [
+        ("last_restored_timestamp_seconds", "Time of the last restore test that passed, or 0.", [({}, passed_at)]),
+        ("last_restored_duration_seconds", "Duration of the last restore test that passed.", [({}, seconds or None)]),
+    ]
+
+
+def _render(families: list[textfile.Family]) -> str:
+    return textfile.render_gauges("vault_snapshot_", families)

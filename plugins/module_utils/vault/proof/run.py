@@ -1,0 +1,132 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Prove the newest snapshot, the kit and the key shares, and optionally a new server program."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ...base.errors import CustodesError, RestoredNodeError, SnapshotError
+from ...base.times import format_utc
+from ..catalog import passed_over
+from ..catalog.evidence import add_trial, summarize_found
+from ..catalog.fetch import FetchResult
+from ..catalog.proven import ESCROW, PROOF, RESTORE, SECRET, SHARES, Trial, make_trial
+from ..catalog.request import NEWEST
+from ..recovery.engine import manifest_defaults
+from ..sandbox.bubblewrap import find_obstacle
+from ..sandbox.node import choose_binary, download, find_program
+from ..sandbox.workspace import workspace
+from ..stores import open_store
+from ..stores.base import Store
+from .bench import Bench, Request, Subject
+from .checks import FAILED, NOT_TESTED, PROVEN, TITLES, Check
+from .rehearsal import Rehearsal
+from .upgrade import BREAKS, Comparison
+
+FORMAT = 1
+Record = dict[str, Any]
+"""See docs/guides/proof.md. The key ``source`` is for the drill, and is not in the proof's files."""
+
+
+def prove(request: Request, environ: Mapping[str, str], *, stores_result: bool = True) -> Record:
+    """Return the record. No request reaches the cluster. Raises CustodesError if no check can run."""
+    if not request.node.isolation_ensured_by and (obstacle := find_obstacle()):
+        raise RestoredNodeError(f"Cannot isolate a node on this machine: {obstacle}. Nothing was started.")
+    if request.new_program:
+        find_program(request.new_program)
+    stores = [open_store(options) for options in request.recovery.stores]
+    recording = stores if stores_result else []
+    started_at = time.time()
+    with workspace(request.node.directory) as directory:
+        try:
+            snapshot = download(stores, NEWEST, directory, request.recovery.snapshot_candidates, request.recovery.seal)
+        except SnapshotError as error:
+            _store(recording, make_trial(PROOF, time.time(), {}, failed=[RESTORE], problem=str(error)))
+            raise
+        manifest, passport = snapshot.manifest or {}, Subject(snapshot).passport
+        find_program(choose_binary(request.node, manifest))
+        request = replace(request, recovery=manifest_defaults.apply(request.recovery, manifest))
+        bench = Bench(request.node, directory, environ)
+        rehearsal = Rehearsal(request, bench, snapshot)
+        rehearsal.run()
+        upgrade = None
+        if request.new_program:
+            upgrade = Comparison(request, bench, rehearsal.quorum).run(rehearsal.restorable, passport["seal_type"])
+    checks = _complete(rehearsal, has_escrow=passport["seal_type"] != "shamir")
+    trial = _make_trial(rehearsal, snapshot)
+    notes = []
+    if snapshot.replay:
+        notes.append(f"The proof has used {snapshot.title}.")
+    if trial["passed"] or trial["failed"]:
+        notes += _store(recording, trial)
+    return {
+        "format": FORMAT,
+        "proven_at": format_utc(trial["ended_at"]),
+        "cluster": manifest.get("cluster_name") or "",
+        "snapshot": f"{snapshot.copy.store.label}/{snapshot.copy.entry.name}",
+        "checks": [{"id": name, "title": TITLES[name], **check._asdict()} for name, check in checks.items()],
+        "upgrade": upgrade.to_dict() if upgrade else None,
+        "notes": [*snapshot.list_warnings(), *filter(None, [snapshot.tampering]), *notes],
+        "source": _describe_source(snapshot, started_at),
+    }
+
+
+def _describe_source(snapshot: FetchResult, started_at: float) -> Record:
+    return {
+        "name": snapshot.title,
+        "taken_at": snapshot.to_dict()["taken_at"],
+        "sha256": snapshot.to_dict()["sha256"],
+        "age_seconds": round(max(0, started_at - snapshot.moment.timestamp()), 3),
+        "seconds": round(time.time() - started_at, 3),
+        "needs_key_shares": Subject(snapshot).is_shamir,
+        "rejected": snapshot.rejected,
+        "skipped_logs": passed_over.describe_logs(snapshot.to_dict()),
+    }
+
+
+def _complete(rehearsal: Rehearsal, *, has_escrow: bool) -> dict[str, Check]:
+    """Return all checks that apply, in the order of the report."""
+    without_node = Check(NOT_TESTED, "It needs a restored node.")
+    missing = {SECRET: Check(NOT_TESTED, "It needs enough right key shares.")} if rehearsal.restorable else {}
+    checks = {**dict.fromkeys(TITLES, without_node), **missing, **rehearsal.checks}
+    return {name: check for name, check in checks.items() if has_escrow or name != ESCROW}
+
+
+def _make_trial(rehearsal: Rehearsal, snapshot: FetchResult) -> Trial:
+    """The trial has only the titles of the failed checks, because their details may quote the operator's input."""
+    passed = [name for name, check in rehearsal.checks.items() if check.result == PROVEN]
+    failed = [name for name, check in rehearsal.checks.items() if check.result == FAILED]
+    was_attempted = rehearsal.has_tried or (SHARES in failed and Subject(snapshot).is_shamir)
+    if was_attempted and not rehearsal.restorable and RESTORE not in failed:
+        failed.append(RESTORE)
+    problem = " ".join(f'The check "{TITLES[name]}" did not pass.' for name in failed)
+    trial = make_trial(PROOF, time.time(), summarize_found(snapshot), passed=passed, failed=failed, problem=problem)
+    if ESCROW in passed:
+        trial["escrow"] = rehearsal.escrow
+    return trial
+
+
+def _store(stores: Sequence[Store], trial: Trial) -> list[str]:
+    notes = []
+    for store in stores:
+        try:
+            add_trial(store, trial)
+        except CustodesError as error:
+            notes.append(f"assess_vault will not show this result, because it was not stored in {store.label}: {error}")
+    return notes
+
+
+def find_failure(record: Record) -> str:
+    """Return why the run fails, or ""."""
+    results = {check["id"]: check["result"] for check in record["checks"]}
+    if failed := [check["detail"] for check in record["checks"] if check["result"] == FAILED]:
+        return f"The proof has failed. {' '.join(failed)}"
+    if PROVEN not in (results[RESTORE], results.get(ESCROW)):
+        return "Nothing is proven, because no node has restored the snapshot. The table above says what is missing."
+    upgrade = record["upgrade"]
+    return "The new program would break the cluster." if upgrade and upgrade["verdict"] == BREAKS else ""

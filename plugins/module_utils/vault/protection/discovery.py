@@ -1,0 +1,135 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find for assess_vault the address, the login and the stores that protect_vault has left in a kit or on a host."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from ...base.errors import CustodesError
+from ...base.files import new_file
+from ...base.paths import make_directory
+from ...base.secret_values import clean_secrets
+from ...settings.declaration import Options
+from ...vault_api.client import VaultClient
+from ...vault_api.connection import Connection
+from ...vault_api.environment import read_option
+from ...vault_api.login import auth
+from ...vault_api.nodes.health import read_health
+from ...vault_api.own_objects import RECOVERY, SNAPSHOT
+from ...vault_api.products import read_variable
+from ..kit.store_access import find_exported_key
+from ..stores.credentials import CREDENTIALS, drop_credentials
+from ..stores.spec import StoreSpec
+from . import storage
+from .nodes import Host
+from .observation import LOGINS
+
+KIT_CONNECTION = "vault_secrets_vault"
+"""Every kit has the address and the CA of its cluster in this variable."""
+KIT_LOGINS = ("vault_protect_spare_auth", LOGINS[SNAPSHOT], LOGINS[RECOVERY])
+_LOGIN_OPTIONS = ("auth_method", "token", "token_path", "token_file")
+
+
+class Backup(NamedTuple):
+    """The stores of a backup, and its objective as a duration."""
+
+    stores: Sequence[Options] = ()
+    rpo: Any = None
+
+
+def read_cluster_id(options: Mapping[str, Any]) -> str | None:
+    """Return the ID of the cluster at an address, or None if that serves no requests. The request has no token."""
+    with suppress(CustodesError):
+        health = read_health(VaultClient(Connection.from_options({"timeout": 5, **options, "retries": 0})))
+        if health.serving:
+            return health.cluster_id or ""
+    return None
+
+
+def connect_from_kit(
+    given: Options, kit: Mapping[str, Any], addresses: Sequence[str], environ: Mapping[str, str]
+) -> Options:
+    """Return the options of the connection and of the login. Raises VaultConfigError.
+
+    Args:
+        given: the user's options, which win.
+        kit: the variables of the kit.
+        addresses: the API addresses of the kit's nodes. Some of them may have been replaced.
+    """
+    connection = {**kit[KIT_CONNECTION], **given}
+    if not given.get("url") and not connection.get("kubernetes"):
+        urls = dict.fromkeys([connection["url"], *addresses])
+        serving = next((url for url in urls if read_cluster_id({**connection, "url": url}) is not None), None)
+        if not serving and read_option(environ, "url"):
+            # That may be another cluster, which must not get the kit's logins.
+            return given
+        connection["url"] = serving or connection["url"]
+    return {**_choose_login(given, kit, environ), **connection}
+
+
+def _choose_login(given: Options, kit: Mapping[str, Any], environ: Mapping[str, str]) -> Options:
+    if any(map(given.get, _LOGIN_OPTIONS)) or read_variable(environ, "TOKEN"):
+        return {}
+    spare, of_pods, of_recovery = map(kit.get, KIT_LOGINS)
+    if of_backup := spare or of_pods:
+        return dict(of_backup)
+    # The recovery login cannot read today's keys, so the token in ~/.vault-token probably sees more.
+    return {} if auth.find_token({}, environ) else dict(of_recovery or {})
+
+
+def read_agents(hosts: Sequence[Host], directory: Path | None) -> Backup:
+    """Return the backup of the installed agents. Copy the CA files of its stores to `directory`. Raises FileError."""
+    stores: list[StoreSpec] = []
+    rpo = None
+    for host in hosts:
+        rpo = rpo or host.agent.objective.seconds
+        for installed in host.agent.destinations:
+            if not installed.find_in(stores):
+                stores.append(_for_controller(host, installed, directory))
+    stores.sort(key=lambda store: store.is_directory)
+    return Backup(list(map(dict, stores)), rpo)
+
+
+def _for_controller(host: Host, installed: StoreSpec, directory: Path | None) -> StoreSpec:
+    (store,) = host.describe_for_controller([installed])
+    certificates = host.facts["files"].get(installed.get("ca_cert", ""))
+    if not (certificates and directory):
+        return store
+    make_directory(directory)
+    path = directory / f"vault-assessment-{storage.get_short_name(store)}-ca.pem"
+    with new_file(path) as file:
+        file.write(base64.b64decode(certificates["content"]))
+    return store.merge({"ca_cert": str(path)})
+
+
+def replace_keys(locked: Sequence[Options], given: object, environ: Mapping[str, str]) -> list[Options]:
+    """Return the stores of a kit with the user's own keys, or [] if one of them needs the kit's.
+
+    Args:
+        locked: the stores with None for each secret.
+        given: vault_store_credentials.
+    """
+    stores = []
+    for store in locked:
+        key: Options | None
+        if store.keys().isdisjoint(CREDENTIALS) or given == "role":
+            key = {}
+        elif isinstance(given, Mapping):
+            key = clean_secrets(given)
+        else:
+            key = find_exported_key(store, environ)
+        if key is None:
+            return []
+        public = {name: value for name, value in drop_credentials(store).items() if not _is_hidden(value)}
+        stores.append(public | key)
+    return stores
+
+
+def _is_hidden(value: Any) -> bool:
+    return any(map(_is_hidden, value.values())) if isinstance(value, Mapping) else value is None

@@ -1,0 +1,276 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide what protect_vault does, from the facts and the user's answers. This sends no request, and changes nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from enum import Enum, auto
+
+from ...settings.declaration import Options
+from ...settings.parsers import to_bool
+from ..assessment.fixes import format_span
+from ..backup.schedule import HOUR, get_interval
+from ..catalog.escrows import Fit
+from ..stores.spec import StoreSpec
+from . import access, log_archive
+from .nodes import Host
+from .observation import Cluster, Protection
+from .placement import Place, Placement
+from .pods.target import Target
+from .run import Run
+from .sandbox_place import SandboxPlace
+from .saved_agent import HEARTBEAT, POD_HEARTBEAT
+
+_GIVE_SHARES = "Enter them at the prompt, or set vault_key_shares"
+
+
+class ShareUse(Enum):
+    """What this run would do with key shares."""
+
+    NOTHING = auto()
+    PROOF = auto()
+    ESCROW = auto()
+
+
+@dataclass(frozen=True, repr=False)
+class Answers:
+    """What the user has given in variables or at the prompt.
+
+    Attributes:
+        kit_key: the credentials with which the kit reads the first store, or {} for those of the agent.
+        test_nodes: the options of the restored node of each tester that can run the test.
+        target: the place of the CronJob.
+    """
+
+    password: str
+    stores: Sequence[StoreSpec]
+    kit_key: Options
+    test_nodes: Mapping[str, Options]
+    target: Target = field(default_factory=Target)
+    heartbeat_url: str = ""
+    key_shares: Sequence[str] = ()
+
+
+@dataclass(frozen=True, repr=False)
+class Plan:
+    """The plan of one run.
+
+    Attributes:
+        changes: the objects to create or to update in Vault.
+        controller_obstacle: why the controller cannot prove a snapshot with a Shamir seal, or "".
+        notes: secret IDs that the user must judge, and the parts of the connection that stay on the controller.
+        sandbox: where the proof of a Shamir seal runs.
+    """
+
+    run: Run
+    cluster: Cluster
+    protection: Protection
+    answers: Answers
+    changes: Sequence[access.Change]
+    placement: Placement
+    controller_obstacle: str = ""
+    notes: Sequence[str] = ()
+    sandbox: SandboxPlace = field(default_factory=SandboxPlace)
+
+    @property
+    def needs_proof(self) -> bool:
+        """Whether no earlier proof counts."""
+        return self.run.settings.prove_again or not self.protection.standing.proof
+
+    @property
+    def needs_escrow(self) -> bool:
+        """Whether no escrow snapshot is known to fit today's keys."""
+        return not self.cluster.is_shamir and self.protection.escrow is not Fit.CURRENT
+
+    @property
+    def share_use(self) -> ShareUse:
+        """The purpose for which the user is asked for key shares."""
+        if self.cluster.is_shamir:
+            return ShareUse.PROOF if self.needs_proof and not self.controller_obstacle else ShareUse.NOTHING
+        can_escrow = bool(self.placement.provers) and self.cluster.threshold > 0
+        return ShareUse.ESCROW if self.needs_escrow and can_escrow else ShareUse.NOTHING
+
+    @property
+    def _lacks_shares(self) -> bool:
+        return not self.answers.key_shares and not self.run.check_mode
+
+    @property
+    def missing_for_proof(self) -> str:
+        """Why this run cannot prove a snapshot, or ""."""
+        if not self.cluster.is_shamir:
+            return self.placement.reason
+        if self.share_use is ShareUse.PROOF and self._lacks_shares:
+            return f"it needs {self.cluster.threshold} unseal key shares. {_GIVE_SHARES}"
+        return self.controller_obstacle
+
+    @property
+    def missing_for_escrow(self) -> str:
+        """Why this run makes no escrow snapshot although it is needed, or ""."""
+        if not self.needs_escrow:
+            return ""
+        if not self.cluster.threshold:
+            return "the cluster has no recovery keys. The table below has the command that creates them"
+        if self.placement.place is Place.NOWHERE and not self.run.is_in_pods:
+            return "no host runs the restore test. Use the playbook escrow_vault_snapshot"
+        if not self.placement.provers:
+            return self.placement.reason
+        if self._lacks_shares:
+            return f"it needs {self.cluster.threshold} recovery key shares. {_GIVE_SHARES}"
+        return ""
+
+    @property
+    def changes_vault(self) -> bool:
+        """Whether an object or a login is created or updated."""
+        return bool(self.changes or self.protection.missing_roles)
+
+    @property
+    def needs_snapshot(self) -> bool:
+        """Whether a new snapshot must be taken, even if no agent changes."""
+        if not takes_snapshot(self.run, self.cluster):
+            return False
+        # Without a Job, the controller takes this snapshot, and may have no access to the store.
+        if self.run.is_in_pods and not self.answers.target.applies and self.protection.history is None:
+            return False
+        repeats_proof = self.run.settings.prove_again or bool(self.protection.standing.failures)
+        if repeats_proof and not self.missing_for_proof:
+            return True
+        return self.changes_vault or bool(self.answers.key_shares) or self.protection.lacks_snapshot
+
+    @property
+    def is_watched(self) -> bool:
+        """Whether a heartbeat service learns when the backups stop."""
+        if self.answers.heartbeat_url or self.pod_heartbeat or self.lost_heartbeat:
+            return True
+        return any(variables.get("vault_snapshot_heartbeat") for variables in self.run.merge_agents())
+
+    @property
+    def pod_heartbeat(self) -> str:
+        """The heartbeat URL of a CronJob, or ""."""
+        return self.answers.heartbeat_url or self.run.kit.get(POD_HEARTBEAT, "")
+
+    @property
+    def lost_heartbeat(self) -> Options:
+        """The heartbeat in the kit, if no host has an agent that remembers it."""
+        return {} if self.run.is_in_pods or self.run.installed_agents else dict(self.run.kit.get(HEARTBEAT, {}))
+
+    @property
+    def source(self) -> Host | None:
+        """The host that takes the next snapshot."""
+        return find_source(self.run, self.cluster)
+
+    def describe(self, weakenings: Sequence[str], former: Sequence[str] = ()) -> str:
+        """Return the plan for the user. `former` has the labels of the stores that get no more backups."""
+        title = f"Plan for {self.cluster.health.cluster_name} ({self.cluster.seal_type}):"
+        return "\n  - ".join([title, *self._iter_steps(former), *weakenings])
+
+    def _iter_steps(self, former: Sequence[str]) -> Iterator[str]:
+        run, stores = self.run, self.answers.stores
+        verifies = takes_snapshot(run, self.cluster)
+        yield from _group([change.text for change in self.changes])
+        if roles := self.protection.missing_roles:
+            yield f"Issue a secret ID for the login {', and for '.join(roles)}"
+        labels = [store.label for store in stores]
+        if run.agents or run.is_in_pods:
+            where = ", ".join(host.name for host in run.agents) or "a CronJob"
+            yield f"Take snapshots on {where} into {', '.join(labels)} {self._describe_schedule()}"
+        else:
+            yield f"Schedule no snapshots into {', '.join(labels)}, because no host gets the agent"
+        yield from self.answers.target.iter_steps(runs_job=verifies)
+        yield from log_archive.describe(run, proves=verifies)
+        if self.answers.heartbeat_url:
+            yield "Call the heartbeat URL after each backup. It has just accepted a test call"
+        yield from (f"Stop writing to {label}, whose snapshots stay, and note the move there" for label in former)
+        yield from run.second.describe(stores, run.agents) if run.second else ()
+        yield from self._describe_proof()
+        if self.needs_escrow and not self.missing_for_escrow:
+            host = self.placement.provers[0]
+            yield f"Make an escrow snapshot on {host}, in the same sandbox. The key shares stay in that host's memory"
+        if run.nodes:
+            programs = ", and their programs in the store" if run.settings.save_program else ""
+            yield f"Save the servers' configuration in the kit, without their secrets{programs}"
+        yield f"Keep the recovery kit up to date in {run.settings.kit_directory}"
+
+    def _describe_proof(self) -> Iterator[str]:
+        placement, hosts = self.placement, ", ".join(self.placement.hosts)
+        if placement.place is Place.NODES:
+            which = "the only node" if self.cluster.has_one_node else "one standby node"
+            yield f"Restore a snapshot every night in a sandbox on {which} ({hosts}), with limits on CPU and memory"
+        elif placement.place is Place.TESTERS:
+            yield f"Restore a snapshot every night in a sandbox on {hosts}"
+        if self.needs_proof and self.missing_for_proof:
+            yield f"Leave the snapshot unproven: {self.missing_for_proof}"
+        elif self.needs_proof and self.sandbox.host:
+            yield f"Prove a snapshot now. {self.sandbox.describe()}"
+        elif self.needs_proof:
+            yield f"Prove a snapshot now, by restoring it on {next(iter(placement.provers), 'the controller')}"
+
+    def _describe_schedule(self) -> str:
+        if self.run.is_in_pods:
+            own = self.answers.target.variables.get("vault_snapshot_kubernetes_schedule")
+        else:
+            own = self.source and self.run.merge_agent(self.source).get("vault_snapshot_on_calendar")
+        if own:
+            return f"on the schedule {own}"
+        rpo = self.run.objective.snapshots or 0
+        interval = get_interval(rpo)
+        count, unit = (interval // 60, "minute") if interval < HOUR else (interval // HOUR, "hour")
+        schedule = f"every {unit if count == 1 else f'{count} {unit}s'}"
+        return schedule if self.run.objective.log else f"{schedule}, so that at most {format_span(rpo)} are lost"
+
+    def iter_remarks(self) -> Iterator[str]:
+        """Yield the facts for the final report that need no attention."""
+        if self.cluster.is_shamir:
+            yield (
+                "The proof needs key shares, so no schedule repeats it. To repeat it, run this playbook with "
+                "-e vault_protect_prove_again=true."
+            )
+
+    def iter_notes(self) -> Iterator[str]:
+        """Yield the facts that need attention after the run."""
+        yield from self.notes
+        yield from self.answers.target.warnings
+        yield from self.cluster.notes
+        yield from self.placement.notes
+        for store in self.answers.stores:
+            if store.is_directory:
+                yield (
+                    f"{store.label} is a directory on each node. Unless it is a mount from another "
+                    "machine, the snapshots are lost with the nodes. A recovery needs this directory, or a copy, at "
+                    "the same path on the controller."
+                )
+        if self.missing_for_escrow:
+            yield f"No current escrow snapshot protects you from the loss of the seal key: {self.missing_for_escrow}."
+        if not self.is_watched:
+            yield (
+                "Nobody is notified if the backups stop, unless your Prometheus has the rules of deploy_monitoring. "
+                "Run this playbook again, and enter a heartbeat URL."
+            )
+        if self.answers.stores[0].has_credentials and not self.answers.kit_key:
+            yield (
+                "The kit has the agent's key, which can also write and delete snapshots. To give it a key that only "
+                "reads, run this playbook with -e vault_kit_store_credentials=ask."
+            )
+
+
+def find_source(run: Run, cluster: Cluster) -> Host | None:
+    """Return the host that takes the next snapshot."""
+    return min(run.agents, key=lambda host: not cluster.leads(host.name), default=None)
+
+
+def takes_snapshot(run: Run, cluster: Cluster) -> bool:
+    """Return False if vault_snapshot_verify forbids a snapshot in this run."""
+    source = find_source(run, cluster)
+    variables = source.variables if source else run.variables
+    return to_bool(variables.get("vault_snapshot_verify", True))
+
+
+def _group(texts: Sequence[str]) -> Iterator[str]:
+    """Join the lines that differ only in their last word, which is the name of an object."""
+    names: dict[str, list[str]] = {}
+    for text in texts:
+        start, _space, name = text.rpartition(" ")
+        names.setdefault(start, []).append(name)
+    return (f"{start} {', '.join(group)}" for start, group in names.items())

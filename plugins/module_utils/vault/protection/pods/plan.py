@@ -1,0 +1,170 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Specify the snapshot CronJob, for the role vault_snapshot and for protect_vault."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timezone
+from typing import Any
+from urllib.parse import urlsplit
+
+from ....base.errors import ConfigError, ProtectionError
+from ....base.redaction import find_inline_secrets
+from ....report.model import Fix
+from ....settings.declaration import Basis, Options, Variables
+from ....vault_api.connection import Connection
+from ....vault_api.own_objects import RECOVERY, get_role_path
+from ...backup.objective import Deployed, derive_plan
+from ...node.agent_jobs import SECRET_ID
+from ...stores.spec import StoreSpec
+from ..access import Login
+from ..settings import PodSettings
+from ..storage import Attachments
+from .manifest import CREDENTIALS_DIRECTORY, LABELS, NAME, build_config
+
+MANIFEST = "vault-cronjob.yml"
+"""The file that protect_vault writes by default."""
+
+
+@dataclass(frozen=True, repr=False)
+class CronJob:
+    """The specification of a CronJob. Each of its destinations has its retention.
+
+    Attributes:
+        secret: the Secret that protect_vault gives to it.
+        applies: protect_vault applies the objects.
+    """
+
+    settings: PodSettings
+    warnings: list[str]
+    secret: Options = field(default_factory=dict)
+    applies: bool = False
+
+    @classmethod
+    def from_dict(cls, values: Mapping[str, Any]) -> CronJob:
+        """Return the specification that Ansible has carried between tasks."""
+        return cls(PodSettings.from_dict(values["settings"]), values["warnings"], values["secret"], values["applies"])
+
+    @property
+    def secret_file(self) -> str:
+        """The path of the Secret, for a user who applies the files."""
+        return f"{os.path.splitext(self.settings.manifest)[0]}-secret.json"
+
+    def describe_next_step(self) -> Fix:
+        """Return the instruction for a user who applies the files."""
+        settings, file = self.settings, self.secret_file
+        step = f"kubectl apply -f {file} -f {settings.manifest}"
+        if "labels" not in self.secret["metadata"]:
+            # The user's Secret may have other keys, which kubectl apply would remove.
+            step = f"kubectl -n {settings.namespace} patch secret {settings.secret} --patch-file {file}"
+            step += f" && kubectl apply -f {settings.manifest}"
+        return Fix(f"The snapshots begin only when you run this command. Then delete {file}, which has secrets.", step)
+
+
+def specify_for_role(variables: Variables, deployed: Deployed) -> CronJob:
+    """Return the CronJob for a run of the role. Raises CustodesError."""
+    # The default directory of a host's agent means nothing here.
+    basis = Basis(variables, replace(deployed, destinations=()))
+    return _complete(PodSettings.read(basis), deployed)
+
+
+@dataclass(frozen=True, repr=False)
+class ProtectedCronJob:
+    """Combines the settings with the login and the stores of protect_vault.
+
+    Attributes:
+        variables: the merged ones.
+        login: empty if these have vault_snapshot_vault.
+    """
+
+    variables: Variables
+    deployed: Deployed
+    connection: Connection
+    login: Login
+    service: str
+
+    def specify(self, stores: Sequence[StoreSpec], heartbeat_url: str, product: str) -> CronJob:
+        """Return the CronJob with its Secret. Raises CustodesError."""
+        attachments = Attachments(CREDENTIALS_DIRECTORY)
+        pods = self.connection.kubernetes or {}
+        presets: Options = {"manifest": MANIFEST, "namespace": pods["namespace"], "secret": NAME, "destinations": []}
+        if self.login:
+            presets["vault"] = self._add_login(attachments)
+            presets["recovery_role"] = get_role_path(RECOVERY)
+        if heartbeat_url:
+            presets["heartbeat"] = attachments.add_heartbeat(heartbeat_url, stores)
+        settings = PodSettings.read(Basis(self.variables, self.deployed), presets)
+        added = [_add_store(store, attachments) for store in stores if not store.find_in(settings.destinations)]
+        settings = replace(settings, destinations=settings.destinations + added, product=product)
+        return replace(_complete(settings, self.deployed), secret=self._build_secret(settings, attachments))
+
+    def _add_login(self, attachments: Attachments) -> Options:
+        pods, url = self.connection.kubernetes or {}, urlsplit(self.connection.url)
+        vault = dict(self.login, secret_id_credential=SECRET_ID)
+        attachments.secrets[SECRET_ID] = vault.pop("secret_id")
+        vault["url"] = f"{url.scheme}://{self.service}.{pods['namespace']}.svc:{url.port}"
+        # The controller has verified the same name.
+        vault["tls_server_name"] = self.connection.tls_server_name or "127.0.0.1"
+        if self.connection.ca_cert:
+            vault["ca_cert"] = attachments.add_ca("ca.pem", self.connection.ca_cert)
+        return vault
+
+    def _build_secret(self, settings: PodSettings, attachments: Attachments) -> Options:
+        files = {os.path.basename(path): content for path, content in attachments.files.items()}
+        metadata: Options = {"name": settings.secret, "namespace": settings.namespace}
+        if not self.variables.get("vault_snapshot_kubernetes_secret"):
+            metadata["labels"] = LABELS
+        return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": attachments.secrets | files}
+
+
+def _add_store(store: StoreSpec, attachments: Attachments) -> StoreSpec:
+    if store.is_directory:
+        raise ProtectionError(f"Cannot use {store['path']}: a pod's files are deleted with it. Use a bucket.")
+    removed = [name for name, value in store.items() if value is None]
+    return attachments.add_store(store.without(removed))
+
+
+def _complete(settings: PodSettings, deployed: Deployed) -> CronJob:
+    if problem := _find_problem(settings):
+        raise ConfigError(f"Cannot write the CronJob: {problem}")
+    plan = derive_plan(settings.rpo, datetime.now(timezone.utc), settings.destinations, [deployed])
+    settings = replace(settings, destinations=[StoreSpec(store) for store in plan.destinations])
+    return CronJob(settings, list(plan.warnings))
+
+
+def _find_problem(settings: PodSettings) -> str:
+    if not settings.image and any(store.needs_optional_packages for store in settings.destinations):
+        return (
+            "Google Cloud Storage, Azure and age need compiled packages. Nothing was written. Set "
+            "vault_snapshot_kubernetes_image to an image with Python and the packages in the role's requirements.lock "
+            "and optional.lock."
+        )
+    if settings.objective.log:
+        return (
+            "a vault_rpo below 2m needs the archive of the Raft log, and the agent cannot read the files of a pod. "
+            "Nothing was written. Set vault_rpo to 2m or more."
+        )
+    config = build_config(settings)
+    # YAML reads {url:SECRET}, and the end of an unquoted password with a comma, as a name without a value.
+    if '": null' in json.dumps([config["vault"], config["destinations"], config["heartbeat"]], default=str):
+        return (
+            "an option in vault_snapshot_vault, vault_snapshot_destinations or vault_snapshot_heartbeat has no value, "
+            "and its name may be a secret. Nothing was written. Put a space after each colon, quote each value that "
+            "has a comma, and omit the options that you do not need."
+        )
+    secrets = set(find_inline_secrets(config))
+    if "url" in settings.heartbeat:
+        secrets.add("heartbeat.url")
+    if secrets:
+        return (
+            f"its ConfigMap would contain the secrets in {', '.join(sorted(secrets))}. Nothing was written. Store each "
+            "secret in the Kubernetes Secret that vault_snapshot_kubernetes_secret names. Then add the suffix "
+            "_credential to the name of the option, and set the option to the key in that Secret, such as "
+            "secret_id_credential: vault-secret-id."
+        )
+    return ""

@@ -1,0 +1,43 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Record in the CronJob's stores which cluster the recovery kit describes."""
+
+from __future__ import annotations
+
+import json
+
+from ....base.errors import CustodesError
+from ....base.untrusted import DataError, load_json, sanitize
+from ....net.kubectl import Kubectl
+from ....settings.declaration import Options
+from ...kit.namespace import SavedNamespace
+from ...kit.servers import SavedServers
+from .. import saved_servers
+from ..moves import NO_RECORD
+from . import job
+
+
+def observe(login: Options, *, may_log_in: bool) -> tuple[str, dict[str, str]]:
+    """Return the version and the Raft members of the cluster. An unreadable fact is empty."""
+    record = saved_servers.complete(SavedServers(), login, may_log_in=may_log_in)[1]
+    return next(filter(None, record["versions"]), ""), record["nodes"]
+
+
+def describe(saved: SavedNamespace, nodes: dict[str, str]) -> Options:
+    """Return the arguments of `describe_kit`. The release names an image, so no program is missing."""
+    record = {"cluster_id": saved.kit["cluster_id"], "versions": [saved.version], "nodes": nodes}
+    # The reason can quote kubectl, and neither a Job nor the record is encrypted.
+    obstacle = "it cannot install the Helm release, as its README.md explains" if saved.obstacle else ""
+    return {**record, "obstacle": obstacle, "has_program": True}
+
+
+def write_with_job(kubectl: Kubectl, record: Options) -> tuple[bool, list[str]]:
+    """Return whether a store has changed, and warnings. With a cloud identity, only a pod can write to the stores."""
+    arguments = ["kit-record", f"--record={json.dumps(record)}"]
+    try:
+        line = job.run_agent(kubectl, arguments, r'(\{"changed": .*)', "has not written the record")
+        answer = sanitize(load_json(line), {"changed": int, "warnings": [str]})
+    except (CustodesError, DataError) as error:
+        return False, [f"{NO_RECORD} {error}"]
+    return bool(answer["changed"]), answer["warnings"]

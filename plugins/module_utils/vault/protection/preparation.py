@@ -1,0 +1,312 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Prepare protect_vault: observe and ask, decide, and only then create the objects in Vault."""
+
+from __future__ import annotations
+
+import os
+import platform
+import shutil
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import replace
+
+from ...base.errors import ProtectionError, VaultError
+from ...settings.declaration import Options
+from ...vault_api.client import VaultClient
+from ...vault_api.login import approle
+from ...vault_api.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHOT, get_role_path
+from ...vault_api.products import OPENBAO
+from ..sandbox import bubblewrap as sandbox
+from ..stores.spec import StoreSpec
+from . import access, log_archive, moves, own_connection, proof
+from .access import Logins
+from .former_hosts import plan_cleanup
+from .hosts.plans import HostPlanner, ask_test_node, describe_pod_proof
+from .kit_options import PREVIOUS, describe_kit
+from .observation import (
+    LOGINS,
+    Cluster,
+    Protection,
+    Reader,
+    check_run,
+    list_escrow_stores,
+    observe_cluster,
+    observe_protection,
+)
+from .placement import Placement, choose_placement
+from .plan import Answers, Plan, ShareUse, find_source, takes_snapshot
+from .pods.plan import CronJob, ProtectedCronJob
+from .pods.target import Target, choose_target
+from .questions import Interview, confirm
+from .run import Run
+from .sandbox_place import SandboxPlace, place_shamir_proof
+from .storage import LOG_KEY
+from .store_choice import StoreChoice
+from .weakening import list_weakenings
+from .work import ControllerPlan, HostPlan, Work
+
+_PLACEHOLDER = {"auth_method": "approle", "role_id": "new", "secret_id": "new"}
+_NO_SNAPSHOT = "vault_snapshot_verify is false, so this run takes no snapshot. Run it again after the first one"
+_SHARE_QUESTIONS = {
+    ShareUse.PROOF: "Unseal key shares, to prove the snapshot",
+    ShareUse.ESCROW: "An escrow snapshot lets the recovery key shares open every later snapshot without the seal "
+    "key. Recovery key shares",
+}
+
+
+class Preparation:
+    """One run.
+
+    Attributes:
+        interview: has the secrets that no message may show.
+        done: the changes so far.
+    """
+
+    def __init__(self, run: Run, client: VaultClient) -> None:
+        self.interview = Interview(run)
+        self.done: list[str] = []
+        self._run, self._reader = run, Reader(client, may_log_in=not run.check_mode)
+        self._tester_problems: dict[str, str] = {}
+
+    def run(self) -> Work:
+        """Return the work that remains. Raises CustodesError."""
+        plan = self._ask_optional(self._observe())
+        logins = dict(plan.protection.logins) | dict.fromkeys(plan.protection.missing_roles, _PLACEHOLDER)
+        # This raises the errors of the roles' variables and of the kit, before anything is changed.
+        work = self._describe(plan, logins, plan.protection.logins_since)
+        weakenings = self._list_weakenings(plan, work)
+        former = [StoreSpec(store).label for store in work.controller.former_stores]
+        self._run.say(plan.describe(weakenings, former))
+        if self._run.check_mode:
+            return work
+        if weakenings:
+            confirm(self._run, "weaken the backups as the plan says", str(plan.cluster.health.cluster_name))
+        return self._apply(plan)
+
+    def _observe(self) -> Plan:
+        run, reader = self._run, self._reader
+        check_run(run, reader.admin)
+        cluster = observe_cluster(run, reader)
+        own_connection.check_client_certificates(reader.admin.connection, run.agents)
+        changes = self._plan_objects()
+        password, kit = self.interview.open_kit(str(cluster.health.cluster_id))
+        run = self._run = replace(run, kit=kit)
+        log_archive.check(run, cluster)
+        answers = self._ask_required(cluster, password)
+        protection = observe_protection(run, reader, cluster, answers.stores)
+        if protection.lacks_canary and access.WRITE_CANARY not in changes:
+            changes.append(access.WRITE_CANARY)
+        placement = self._place_restore_test(cluster, protection, answers.stores[0])
+        place, obstacle = self._place_shamir_proof(cluster, protection, answers.stores[0])
+        cleanup = plan_cleanup(reader.admin, run, cluster)
+        notes = cleanup.notes + list(own_connection.iter_notes(reader.admin.connection, os.environ))
+        return Plan(run, cluster, protection, answers, changes + cleanup.changes, placement, obstacle, notes, place)
+
+    def _plan_objects(self) -> list[access.Change]:
+        run = self._run
+        variables = next(iter(run.merge_agents()), run.variables)
+        recovery_role = variables.get("vault_snapshot_recovery_role", get_role_path(RECOVERY))
+        follows = run.second.follows if run.second else None
+        return access.plan_objects(self._reader.admin, recovery_role, follows=follows)
+
+    def _ask_required(self, cluster: Cluster, password: str) -> Answers:
+        run, interview = self._run, self.interview
+        choice = StoreChoice(run, interview)
+        stores, test_nodes = choice.find(), {}
+        first_store = stores[0] if stores else StoreSpec({})
+        for host in run.testers:
+            node, problem = ask_test_node(run, interview, host, cluster, first_store)
+            test_nodes[host.name], self._tester_problems[host.name] = node, problem
+        self._require_answers(is_enough_for_a_plan=bool(stores))
+        stores = log_archive.add_key(run, [choice.check(store, cluster) for store in stores])
+        interview.secrets += [store.get(LOG_KEY) for store in stores]
+        kit_key = choice.find_kit_key(stores)
+        target = choose_target(run, interview, stores) if run.is_in_pods else Target()
+        self._require_answers(is_enough_for_a_plan=True)
+        return Answers(password, stores, kit_key, test_nodes, target)
+
+    def _require_answers(self, *, is_enough_for_a_plan: bool) -> None:
+        unanswered = self.interview.unanswered
+        if not unanswered:
+            return
+        problem = f"There is no terminal for the questions. Set {'; '.join(unanswered)}."
+        if not (self._run.check_mode and is_enough_for_a_plan):
+            raise ProtectionError(problem)
+        self._run.say(problem)
+        unanswered.clear()
+
+    def _list_weakenings(self, plan: Plan, work: Work) -> list[str]:
+        """Compare each agent with the installed one. If all of those are lost, the kit remembers their stores."""
+        run, lines = self._run, []
+        in_kit = [] if run.installed_agents else StoreChoice(run, self.interview).in_kit
+        earlier = {host.name: host.agent.deployed for host in run.agents} or {"": plan.answers.target.deployed}
+        for name, deployed in earlier.items():
+            agent = work.cronjob or work.hosts.get(name, HostPlan()).agent
+            # An agent without a retention keeps everything.
+            installed = [StoreSpec({"retention": {}}).merge(store) for store in deployed.destinations]
+            lines += list_weakenings(installed or in_kit, agent.settings.destinations if agent else [])
+        return list(dict.fromkeys(lines))
+
+    def _awaits_snapshot(self, cluster: Cluster, protection: Protection) -> bool:
+        """Whether a proof needs a new snapshot, which this run must not take."""
+        is_needed = bool(protection.missing_roles) or protection.lacks_snapshot
+        return is_needed and not takes_snapshot(self._run, cluster)
+
+    def _place_restore_test(self, cluster: Cluster, protection: Protection, store: StoreSpec) -> Placement:
+        placement = choose_placement(self._run, cluster, store, self._tester_problems)
+        return placement.without_proof(_NO_SNAPSHOT) if self._awaits_snapshot(cluster, protection) else placement
+
+    def _place_shamir_proof(
+        self, cluster: Cluster, protection: Protection, store: StoreSpec
+    ) -> tuple[SandboxPlace, str]:
+        """Return the place, and why this run cannot prove a snapshot there, or ""."""
+        if not cluster.is_shamir:
+            return SandboxPlace(), ""
+        if self._awaits_snapshot(cluster, protection):
+            return SandboxPlace(), _NO_SNAPSHOT
+        place = place_shamir_proof(sandbox.find_obstacle(), self._run, cluster, store)
+        if place.host:
+            return place, ""
+        return place, place.problem or self._find_controller_obstacle(cluster, protection, store)
+
+    def _find_controller_obstacle(self, cluster: Cluster, protection: Protection, store: StoreSpec) -> str:
+        if protection.history is None:
+            return f"the controller needs its own access to {store.label}"
+        if store.lacks_age_identity:
+            return "the controller needs age_identity in vault_store to decrypt the snapshot"
+        if not cluster.pod_obstacle:
+            return ""
+        source = find_source(self._run, cluster)
+        return proof.find_obstacle(cluster.health.product, source.facts if source else None)
+
+    def _ask_optional(self, plan: Plan) -> Plan:
+        """Without a terminal, these questions count as skipped."""
+        run, answers = self._run, plan.answers
+        if run.check_mode:
+            return plan
+        agents = run.merge_agents()
+        has_decided = any("vault_snapshot_heartbeat" in variables for variables in (run.variables, *agents))
+        if agents and not plan.is_watched and not has_decided:
+            answers = replace(answers, heartbeat_url=self.interview.ask_heartbeat(answers.stores))
+        if question := _SHARE_QUESTIONS.get(plan.share_use):
+            if plan.sandbox.host:
+                question += f" on {plan.sandbox.host.name}"
+            answers = replace(answers, key_shares=self.interview.ask_key_shares(question, plan.cluster.threshold or 1))
+        return replace(plan, answers=answers)
+
+    def _apply(self, plan: Plan) -> Work:
+        run, reader = self._run, self._reader
+        for change in plan.changes:
+            access.apply(reader.admin, change)
+            self.done.append(change.text)
+        if plan.changes and not plan.cluster.peer_count:
+            # The backup's login exists now, and can read what the administrator may not.
+            cluster = observe_cluster(run, reader)
+            log_archive.check(run, cluster)
+            placement = self._place_restore_test(cluster, plan.protection, plan.answers.stores[0])
+            plan = replace(plan, cluster=cluster, placement=placement)
+        logins = self._issue_logins(plan)
+        times = [
+            access.read_login_time(reader.admin, role, logins[role]) or 0 for role in logins.keys() - {access.SPARE}
+        ]
+        return self._describe(plan, logins, max(times))
+
+    def _issue_logins(self, plan: Plan) -> Logins:
+        """Return all logins. The kit gets new logins and a new log key immediately, in case the run fails."""
+        admin, issued = self._reader.admin, dict[str, access.Login]()
+        try:
+            for role in plan.protection.missing_roles:
+                issued[role] = access.issue_login(admin, role)
+                self.interview.secrets.append(issued[role]["secret_id"])
+            logins = dict(plan.protection.logins) | issued
+            if issued or log_archive.keep_key(plan.run.kit, plan.answers.stores):
+                self._save_logins(plan, logins)
+        except BaseException:
+            for role, login in issued.items():
+                with suppress(VaultError):
+                    approle.destroy_secret_id(admin, AUTH_MOUNT, access.get_role(role), login["secret_id"])
+            raise
+        self.done += [f"Issue a secret ID for the login {role}" for role in issued]
+        return logins
+
+    def _save_logins(self, plan: Plan, logins: Logins) -> None:
+        kit = describe_kit(plan, logins, self._reader.admin.connection, {})
+        if plan.run.kit:
+            # Until the agents have changed, the snapshots are where the existing kit says.
+            new = {name: value for name, value in kit["variables"].items() if name in (*LOGINS.values(), PREVIOUS)}
+            new.update(log_archive.keep_key(plan.run.kit, plan.answers.stores))
+            kit["variables"] = dict(plan.run.kit) | new
+        self._run.write_kit(plan.answers.password, kit)
+
+    @property
+    def _admin(self) -> Options:
+        """The options with which the controller reaches the leader and logs in."""
+        connection = self._reader.admin.connection
+        tls = {name: value for name in ("ca_cert", "tls_server_name") if (value := getattr(connection, name))}
+        return self._run.admin | tls | {"url": connection.url}
+
+    def _describe(self, plan: Plan, logins: Logins, logins_since: int) -> Work:
+        """Return the input of the hosts, of the proof, of the kit and of the assessment."""
+        run, answers = self._run, plan.answers
+        has_agents = all(host.agent.destinations for host in run.agents)
+        job = self._describe_cronjob(plan, logins) if run.is_in_pods else None
+        hosts = HostPlanner(plan, self._admin, logins, logins_since).describe()
+        controller = ControllerPlan(
+            kit=describe_kit(plan, logins, self._reader.admin.connection, hosts),
+            kit_directory=run.settings.kit_directory,
+            kit_password=answers.password,
+            connection=self._admin,
+            stores=list(map(dict, answers.stores)),
+            escrow_stores=list(map(dict, list_escrow_stores(run))),
+            rpo=run.objective.seconds,
+            nodes=[host.name for host in run.nodes],
+            agents=[host.name for host in run.agents],
+            notes=list(plan.iter_notes()),
+            remarks=list(plan.iter_remarks()),
+            former_stores=self._list_former_stores(plan, hosts, job),
+        )
+        return Work(
+            changed=plan.changes_vault or (run.check_mode and not has_agents),
+            # In check mode, no agent can be examined whose logins and files do not exist yet.
+            continues=not run.check_mode or (has_agents and not plan.changes_vault),
+            needs_snapshot=plan.needs_snapshot,
+            hosts=hosts,
+            cronjob=job,
+            proof=self._describe_proof(plan, logins[RESTORE_TEST], logins_since),
+            controller=controller,
+        )
+
+    def _list_former_stores(self, plan: Plan, hosts: Mapping[str, HostPlan], job: CronJob | None) -> list[Options]:
+        current = list(plan.answers.stores)
+        for agent in (job, *(host.agent for host in hosts.values())):
+            current += agent.settings.destinations if agent else []
+        return moves.list_former(StoreChoice(plan.run, self.interview).list_earlier(), current)
+
+    def _describe_cronjob(self, plan: Plan, logins: Logins) -> CronJob:
+        target, connection = plan.answers.target, self._reader.admin.connection
+        login = logins.get(SNAPSHOT, {})
+        combined = ProtectedCronJob(target.variables, target.deployed, connection, login, target.service)
+        job = combined.specify(plan.answers.stores, plan.pod_heartbeat, plan.cluster.health.product or "vault")
+        return replace(job, applies=target.applies)
+
+    @staticmethod
+    def _describe_proof(plan: Plan, login: access.Login, logins_since: int) -> Options:
+        """Return the request of `proof.prove`."""
+        source, name = plan.source, "bao" if plan.cluster.health.product == OPENBAO else "vault"
+        fits = source and source.facts["machine"] == f"{platform.system()} {platform.machine()}"
+        remote = source.facts["server"].get("program", "") if source and fits and not shutil.which(name) else ""
+        host = plan.sandbox.host or source
+        request = {
+            "host": host.name if host else "localhost",
+            "runs_on_host": plan.sandbox.host is not None,
+            "store": dict(plan.answers.stores[0]),
+            "login": login,
+            "logins_since": logins_since,
+            "programs": [remote, name],
+            "key_shares": list(plan.answers.key_shares) if plan.share_use is ShareUse.PROOF else [],
+            "missing": plan.missing_for_proof,
+            "again": plan.run.settings.prove_again,
+        }
+        return request | describe_pod_proof(plan)

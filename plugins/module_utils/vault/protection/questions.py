@@ -1,0 +1,126 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Ask the user for what no variable and no earlier run says."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ...base.errors import CustodesError, ProtectionError
+from ...notify import heartbeat
+from ...settings.declaration import Options
+from ...vault_api.login.auth import find_token
+from ...vault_api.login.key_shares import parse_key_shares
+from ..stores.spec import StoreSpec
+from .run import Run
+from .storage import choose_heartbeat_proxy
+
+KEY_SHARES = "vault_protect_key_shares"
+
+
+def ask_for_token(run: Run) -> Run:
+    """In a kit, add a typed token to the login if there is none. Raises VaultConfigError."""
+    uses_token = run.admin.get("auth_method", "token") == "token"
+    if not (run.is_in_kit and uses_token) or find_token(run.admin, os.environ):
+        return run
+    token = (run.ask("Token of an administrator of Vault", True) or "").strip()
+    return replace(run, admin=run.admin | {"token": token}) if token else run
+
+
+def confirm(run: Run, purpose: str, cluster: str) -> None:
+    """Raise ProtectionError unless the user types the name of the cluster, or has set it in vault_protect_confirm."""
+    answer = run.settings.confirm or run.ask(f"To {purpose}, type the cluster's name ({cluster})", False)
+    if answer is None:
+        raise ProtectionError(f"There is no terminal to confirm. To {purpose}, add -e vault_protect_confirm={cluster}.")
+    if answer.strip() != cluster:
+        raise ProtectionError(f"The confirmation is not the cluster's name, {cluster}.")
+
+
+class Interview:
+    """The questions of one run.
+
+    Attributes:
+        secrets: the answers that no message may show.
+        unanswered: the variables that must replace the questions, if there is no terminal.
+    """
+
+    def __init__(self, run: Run) -> None:
+        self._run = run
+        self.secrets: list[Any] = []
+        self.unanswered: list[str] = []
+
+    def ask(self, question: str, variable: str = "", *, is_secret: bool = True) -> str | None:
+        """Return the answer, or None without a terminal. A question without a `variable` then counts as skipped."""
+        answer = self._run.ask(question, is_secret)
+        if answer is None:
+            self.unanswered += [variable] if variable else []
+            return None
+        if is_secret:
+            self.secrets.append(answer.strip())
+        return answer.strip()
+
+    def require(self, variable: str, question: str, *, is_secret: bool = False) -> Any:
+        """Return a variable, or else the answer. None without a terminal. Raises ProtectionError."""
+        value = self._run.variables.get(variable) or self.ask(question, variable, is_secret=is_secret)
+        if value == "":
+            raise ProtectionError(f"The answer is empty. Run this again, or set {variable}.")
+        return value
+
+    def ask_for(self, names: Sequence[str], subject: str, otherwise: str, variable: str) -> Options:
+        """Return the values of several secret options. An empty answer ends the questions."""
+        answers: Options = {}
+        for name in names:
+            hint = "" if answers else f". Leave it empty if {otherwise}"
+            if not (answer := self.ask(f"{name} {subject}{hint}", variable)):
+                break
+            answers[name] = answer
+        return answers
+
+    def open_kit(self, cluster_id: str) -> tuple[str, Mapping[str, Any]]:
+        """Return the password of the kit, and its variables if it exists. Raises CustodesError."""
+        run = self._run
+        exists = run.read_kit(None, cluster_id)["exists"]
+        if run.check_mode and not exists:
+            return "", {}
+        question = "Password of the recovery kit" if exists else "Choose a password for the recovery kit"
+        password = self.require("vault_kit_password", question, is_secret=True)
+        if password is None and exists:
+            raise ProtectionError("There is no terminal to ask for the password of the kit. Set vault_kit_password.")
+        if password is None:
+            return "", {}
+        is_new_answer = not exists and not run.settings.kit_password
+        if is_new_answer and self.ask("Repeat the password", "vault_kit_password") != password:
+            raise ProtectionError("The two passwords differ. Run this again.")
+        return str(password), run.read_kit(str(password), cluster_id)["variables"]
+
+    def ask_key_shares(self, purpose: str, threshold: int) -> list[str]:
+        """Return enough key shares, or none. Raises VaultConfigError for an invalid variable."""
+        shares = parse_key_shares(self._run.settings.key_shares, KEY_SHARES)
+        # The holders of the shares may take turns.
+        while self._run.settings.key_shares is None and len(shares) < threshold:
+            answer = self.ask(f"{purpose} ({len(shares)} of {threshold} entered). Leave it empty to skip")
+            if not answer:
+                break
+            try:
+                shares = parse_key_shares(shares + parse_key_shares(answer, "the answer"))
+            except CustodesError as error:
+                self._run.say(str(error))
+        self.secrets += shares
+        return shares if len(shares) >= threshold else []
+
+    def ask_heartbeat(self, stores: Sequence[StoreSpec]) -> str:
+        """Return a URL that has accepted a ping, or ""."""
+        question = "URL of a heartbeat service that notifies you if the backups stop. Leave it empty to skip"
+        while url := self.ask(question):
+            proxy = choose_heartbeat_proxy(url, stores, is_agent=False)
+            problem = heartbeat.ping({"url": url} | proxy, success=True)
+            if problem is None:
+                return url
+            reason = problem.partition(" The job is not affected.")[0]
+            route = "the store's proxy" if proxy else "no proxy"
+            self._run.say(f"{reason} The test used {route}. To choose one, set vault_snapshot_heartbeat with proxy.")
+        return ""

@@ -1,0 +1,185 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plan the agents and the kit of a recovered cluster, from the kit alone. This asks nothing and changes nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from enum import Enum
+from typing import Any, NamedTuple
+
+from ...base.errors import ProtectionError
+from ...base.secret_values import clean_secrets
+from ...settings.declaration import Options
+from ...vault_api.connection import Connection
+from ...vault_api.login.history import LoginHistory
+from ...vault_api.own_objects import RECOVERY, RESTORE_TEST
+from ..kit.store_access import VARIABLE
+from ..stores.credentials import CREDENTIALS, QUESTIONS, TEMPORARY_CREDENTIALS
+from ..stores.spec import StoreSpec, read_stores
+from . import log_archive
+from .access import SPARE
+from .hosts.plans import HostPlanner
+from .kit_options import PREVIOUS, describe_kit
+from .observation import LOGINS, Cluster, Protection, Reader, check_hosts, observe_cluster
+from .placement import choose_placement
+from .plan import Answers, Plan
+from .questions import Interview
+from .run import Run
+from .saved_agent import KIT_KEY, SavedAgent
+from .settings import DEFAULT_RPO
+from .store_choice import StoreChoice
+from .work import HostPlan
+
+_STORE = "vault_recovery_store"
+
+
+class Gap(Enum):
+    """Something that a takeover lacks."""
+
+    KIT = "There is no recovery kit in the working directory."
+    PASSWORD = "The kit's password is needed to update the kit."  # noqa: S105 - a message
+    SPARE_LOGIN = "The kit has no spare login for the agents of new hosts."
+    WRITING_KEY = (
+        "The kit has only its own key for the store, not the key with which the agents write (vault_store_credentials)."
+    )
+    LASTING_PLACE = "The kit's directory may be deleted with the job of ansible-runner."
+    WRITE_ACCESS = "The kit's directory is not writable."
+
+
+class Takeover(NamedTuple):
+    """The work.
+
+    Attributes:
+        kit: the options of vault_recovery_kit, without the path and the password.
+        problem: why no host gets its agent, or "". The kit must describe the hosts even then.
+    """
+
+    kit: Options
+    hosts: dict[str, HostPlan]
+    notes: list[str]
+    problem: str
+
+
+def list_gaps(kit: Mapping[str, Any], *, has_writing_key: bool = False) -> list[Gap]:
+    """Return what the variables of a kit lack for the agents of new hosts."""
+    # A CronJob keeps its own login.
+    has_login = kit.get(LOGINS[SPARE]) or kit.get("vault_recovery_kubernetes")
+    gaps = [] if has_login else [Gap.SPARE_LOGIN]
+    needs_key = kit.get(KIT_KEY) and SavedAgent.from_kit(kit).has_key
+    if needs_key and not has_writing_key:
+        gaps.append(Gap.WRITING_KEY)
+    return gaps
+
+
+def choose_keys(kit: Mapping[str, Any], given: Mapping[str, Any], ask: Callable[[str], str | None]) -> Options:
+    """Return those of ``store_credentials`` and ``kit_store_credentials`` that replace the kit's. Raises StoreError.
+
+    `given` has the variables of this run. Its store has another key than the kit's if that key was refused.
+    """
+    saved = read_stores(kit.get(_STORE), _STORE)[0]
+    used = saved.find_in(read_stores(given.get(_STORE), _STORE)) or saved
+    key = _select_key(used)
+    is_renewed = key != _select_key(saved)
+    # An exported or temporary key is the operator's own, and must not stay on the hosts.
+    is_lasting = bool(key) and key.keys().isdisjoint((*TEMPORARY_CREDENTIALS, "profile"))
+    has_own_key = bool(kit.get(KIT_KEY))
+    if isinstance(given.get(VARIABLE), Mapping) and is_lasting:
+        return {"store_credentials": key}
+    if is_renewed and is_lasting and not has_own_key:
+        return {"store_credentials": key}
+
+    keys = {"kit_store_credentials": key} if is_renewed and is_lasting else {}
+    if (has_own_key or is_renewed) and SavedAgent.from_kit(kit).has_key:
+        subject = f"with which the new nodes write to {saved.label}"
+        answers = {name: (ask(f"{name} {subject}") or "").strip() for name in QUESTIONS.get(saved["type"], ())}
+        if answers and all(answers.values()):
+            keys["store_credentials"] = answers
+    return keys
+
+
+def _select_key(store: StoreSpec) -> Options:
+    return {name: store[name] for name in CREDENTIALS if store.get(name)}
+
+
+def select_installed(run: Run) -> Run:
+    """Return the input of a run that updates the installed services, and adds none."""
+    agents = [host for host in run.agents if host.agent.config]
+    return replace(run, agents=agents, adds_services=False)
+
+
+def plan_takeover(run: Run, kit: Mapping[str, Any], writing_key: Options, reading_key: Options) -> Takeover:
+    """Return the work. Each key replaces that of the first store, unless it is empty. Raises CustodesError."""
+    run = replace(run, kit=kit)
+    connection = Connection.from_options(run.admin)
+    cluster = _observe(run, connection)
+    # This refuses the kit of another cluster.
+    run.read_kit(None, str(cluster.health.cluster_id))
+    answers = _find_answers(run, clean_secrets(writing_key), clean_secrets(reading_key))
+    logins = {name: kit[variable] for name, variable in LOGINS.items() if kit.get(variable)}
+    protection = Protection(logins, [], _read_logins_since(run), None, None, lacks_canary=False)
+    placement = choose_placement(run, cluster, answers.stores[0], {})
+    plan = Plan(run, cluster, protection, answers, [], placement)
+    notes = [*cluster.notes, *placement.notes, *_describe_lost_stores(plan)]
+    try:
+        hosts, problem = _plan_hosts(_drop_impossible_archive(plan, notes)), ""
+    except ProtectionError as error:
+        hosts, problem = {}, str(error)
+    return Takeover(describe_kit(plan, logins, connection, hosts), hosts, notes, problem)
+
+
+def _drop_impossible_archive(plan: Plan, notes: list[str]) -> Plan:
+    """New servers whose log cannot be read must still get their snapshots."""
+    run = plan.run
+    obstacles = "; ".join(log_archive.iter_server_obstacles(run, plan.cluster)) if run.objective.log else ""
+    if not obstacles:
+        return plan
+    notes.append(f"The Raft log is not archived, so up to {DEFAULT_RPO} can be lost: {obstacles}.")
+    return replace(plan, run=replace(run, variables=dict(run.variables, vault_rpo=DEFAULT_RPO)))
+
+
+def _observe(run: Run, connection: Connection) -> Cluster:
+    """An earlier snapshot knows only an earlier login."""
+    logins = LoginHistory(run.kit.get(LOGINS[RECOVERY], {}), run.kit.get(PREVIOUS, ()))
+    with logins.session(connection) as client:
+        return observe_cluster(run, Reader(client, may_log_in=False))
+
+
+def _find_answers(run: Run, writing_key: Options, reading_key: Options) -> Answers:
+    # The recovery may have read a copy of the store, which must not become the target of the backups.
+    silent = replace(run, variables={}, ask=lambda _question, _is_secret: None)
+    choice = StoreChoice(silent, Interview(silent))
+    stores = choice.find()
+    stores[0] = stores[0].merge(writing_key)
+    return Answers("", log_archive.add_key(run, stores), reading_key or choice.recall_kit_key(stores[0]), {})
+
+
+def _read_logins_since(run: Run) -> int:
+    """Only an administrator can look up the time of a login, but an installed restore test remembers it."""
+    servers = [host.facts["configs"]["restore-test"].get("server", {}) for host in run.agents]
+    return max((server.get("logins_since") or 0 for server in servers), default=0)
+
+
+def _plan_hosts(plan: Plan) -> dict[str, HostPlan]:
+    run, protection = plan.run, plan.protection
+    check_hosts(run)
+    has_new_host = not all(host.agent.config for host in run.agents)
+    gaps = list_gaps(run.kit, has_writing_key=plan.answers.stores[0].has_credentials)
+    if has_new_host and gaps:
+        raise ProtectionError(" ".join(gap.value for gap in gaps))
+    if plan.placement.hosts and RESTORE_TEST not in protection.logins:
+        raise ProtectionError("The kit has no login for the restore test.")
+    planner = HostPlanner(plan, run.admin, protection.logins, protection.logins_since, may_grant=False)
+    return {name: replace(host, is_requested=True) for name, host in planner.describe().items()}
+
+
+def _describe_lost_stores(plan: Plan) -> list[str]:
+    known = [store.label for store in plan.answers.stores]
+    known += [store.label for agent in plan.run.installed_agents for store in agent.destinations]
+    return [
+        f"The agents no longer write to {label}, because it is not a store of the kit. Add it to vault_store."
+        for label in SavedAgent.from_kit(plan.run.kit).stores
+        if label not in known
+    ]

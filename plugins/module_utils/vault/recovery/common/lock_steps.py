@@ -1,0 +1,68 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Lock a cluster against other controllers, and unlock it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ....base.errors import CustodesError
+from ....vault_api.pods.statefulset import make_kubectl
+from ..engine import cluster_lock, pod_locks
+from ..engine.context import Context
+
+
+def note_host_locks(context: Context, locks: list[dict[str, Any]]) -> None:
+    """Keep the answers of the hosts to a request for their lock, each with its host in ``item``."""
+    run = context.run
+    run.locks = locks
+    for lock in locks:
+        if lock.get("locked") and lock["item"] not in run.locked_hosts:
+            run.locked_hosts.append(lock["item"])
+
+
+def lock(context: Context, store: Mapping[str, Any]) -> None:
+    """Fail if another controller is recovering this cluster. Lock the pods, and this store if it is not empty."""
+    run = context.run
+    force_unlock = context.settings.force_unlock
+    writes = not run.check_mode
+    if context.takes_over is False:
+        # The store belongs to production.
+        store = {}
+    if run.kubernetes:
+        run.locks = pod_locks.lock_pods(context.statefulset, run.holder, force_unlock, writes=writes)
+    store = _choose_encryption(context, store)
+    result = cluster_lock.lock_cluster(run.holder, context.nodes, run.locks, store, force_unlock, writes=writes)
+    run.store_locked = result["store"]
+    for warning in result.get("warnings", ()):
+        context.warn(warning)
+        context.record("The lock is incomplete", warning=context.hide(warning))
+
+
+def unlock(context: Context) -> None:
+    """Remove the locks from the pods and from the store. The playbook removes those on the hosts."""
+    run = context.run
+    if run.kubernetes and not run.check_mode:
+        try:
+            pod_locks.release_lease(make_kubectl(run.kubernetes), run.kubernetes["statefulset"], run.holder["id"])
+        except CustodesError as error:
+            context.warn(f"Cannot remove the lock from the pods: {error}")
+    if run.store_locked:
+        store = _choose_encryption(context, context.settings.store)
+        result = cluster_lock.unlock_cluster(run.holder, store, writes=True)
+        for warning in result.get("warnings", ()):
+            context.warn(warning)
+
+
+def _choose_encryption(context: Context, store: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Leave the encryption of the lock to the bucket, unless vault_store sets one. The lock has no secret.
+
+    The default of a store is aws:kms, but protect_vault also accepts a plain URL of a service without a KMS.
+    """
+    is_common_bucket = context.settings.has_default_store and store.get("type") == "s3"
+    sets_encryption = store.get("server_side_encryption") or store.get("kms_key_id")
+    if is_common_bucket and not sets_encryption:
+        return {**store, "server_side_encryption": "none"}
+    return store

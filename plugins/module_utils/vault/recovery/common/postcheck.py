@@ -1,0 +1,235 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the parts of a recovered cluster that are enabled but do not work, although the cluster reports good health."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from ....base.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
+from ....base.times import parse_time
+from ....vault_api.client import VaultClient
+from ....vault_api.mounts.consistency import avoid_standby_reads
+from ....vault_api.mounts.dead import is_dead
+from ....vault_api.nodes.cluster import read_cluster
+from ....vault_api.nodes.cluster_name import list_stale_names
+from ....vault_api.nodes.health import read_health
+from ....vault_api.nodes.operator import format_errors
+from ....vault_api.products import OPENBAO
+from ....vault_api.server_log import hide_credentials
+from ....vault_api.survey import Survey
+from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.manifest import known_dependencies
+from ...snapshot.passport import get_passport, is_root_lease_path, secret_leases
+
+MAX_LEASE_LOOKUPS = 100
+"""Maximum number of leases per path to check for expiry. Each lease needs one request."""
+
+_UNSEAL = "Run 'bao namespace unseal NAME' with the key shares of the namespace."
+
+
+class Postcheck:
+    """The checks of one cluster. A check that cannot run raises no exception and is listed in `unchecked`.
+
+    Args:
+        survey: access to the cluster.
+        snapshot: description of the restored snapshot. Empty after a quorum recovery.
+        pod_program: ``vault`` or ``bao`` if the nodes are pods, or else "".
+
+    Attributes:
+        problems: one message for each part that does not work.
+        unchecked: the checks that could not run, with the reason.
+        leases: lease counts for each path: ``in_snapshot``, ``revoked``, and ``not_revoked`` (expired, but still
+            present).
+    """
+
+    def __init__(self, survey: Survey, snapshot: ChosenSnapshot, pod_program: str = "") -> None:
+        self._pod_program = pod_program
+        self._survey, self._snapshot, self._passport = survey, snapshot, get_passport(snapshot)
+        self.problems: list[str] = []
+        self.unchecked: list[str] = []
+        self.leases: list[dict[str, Any]] = []
+
+    def run(self, started_at: int, namespaces: bool, databases: bool) -> dict[str, Any]:
+        """Run all checks, and return `problems`, `unchecked` and `leases`.
+
+        Args:
+            started_at: Unix time of the start of the recovery. Leases issued later are not from the snapshot.
+            namespaces: whether the product has namespaces with their own seal.
+            databases: whether to reopen the database connections.
+        """
+        if not self._snapshot or "audit" in self._snapshot.get("key_counts", ()):
+            with self._checking("audit devices"):
+                self._check_audit_devices()
+        if self._passport["sealed_namespaces"] or (namespaces and not self._snapshot):
+            self._check_namespaces()
+        mounts: list[dict[str, Any]] = []
+        with self._checking("mounts and database connections"):
+            mounts = self._list_mounts()
+        with self._checking("plugins of the mounts"):
+            for mount in mounts:
+                self._check_mount(mount)
+        if self._snapshot and self._pod_program:
+            self._check_reviewers(mounts)
+        for path, count in secret_leases(self._passport).items():
+            with self._checking(f"leases at {path}"):
+                self._check_leases(path, count, started_at)
+        for path in (mount["path"] for mount in mounts if databases and mount["type"] == "database"):
+            with self._checking(f"connections of {path}"):
+                self._check_connections(path)
+        if "namespaces" in self._snapshot.get("key_counts", ()):
+            self.unchecked.append("mounts in child namespaces")
+        return {"problems": self.problems, "unchecked": self.unchecked, "leases": self.leases}
+
+    @contextmanager
+    def _checking(self, subject: str) -> Iterator[None]:
+        try:
+            yield
+        except VaultPermissionError as error:
+            self.unchecked.append(f"{subject} (permission denied: {str(error).partition(' at ')[0]})")
+        except VaultError as error:
+            self.unchecked.append(f"{subject} ({hide_credentials(str(error))})")
+        except (LookupError, TypeError, ValueError) as error:
+            self.unchecked.append(f"{subject} (the response is invalid: {type(error).__name__})")
+
+    def _check_audit_devices(self) -> None:
+        # sys/audit also lists the devices that failed to start. Only a running device can compute a hash.
+        for path in self._survey.read("sys/audit"):
+            try:
+                self._survey.write(f"sys/audit-hash/{path}", input="check")
+            except VaultApiError as error:
+                self.problems.append(
+                    f"The audit device {path} is enabled but not running ({format_errors(error)}). Fix its target on "
+                    "every node, and restart Vault. Do not disable the device."
+                )
+
+    def _check_namespaces(self) -> None:
+        try:
+            self.problems += [f"The namespace {name} is sealed. {_UNSEAL}" for name in self._find_sealed("")]
+        except VaultError as error:
+            if count := self._passport["sealed_namespaces"]:
+                self.problems.append(f"Namespaces with their own seal: {count}. The restore sealed them. {_UNSEAL}")
+            self.unchecked.append(f"namespaces that a restart may have sealed ({hide_credentials(str(error))})")
+
+    def _find_sealed(self, parent: str) -> Iterator[str]:
+        for name in self._survey.keys(f"{parent}sys/namespaces"):
+            try:
+                sealed = self._survey.read(f"{parent}sys/namespaces/{name}seal-status").get("sealed")
+            except VaultApiError as error:
+                # The namespace has no seal of its own.
+                if error.status not in (400, 404) and "not sealable" not in str(error):
+                    raise
+                sealed = False
+            if sealed:
+                yield parent + name
+            else:
+                with self._checking(f"seals of the namespaces in {parent}{name}"):
+                    yield from self._find_sealed(parent + name)
+
+    def _list_mounts(self) -> list[dict[str, Any]]:
+        recorded = known_dependencies(self._snapshot.get("manifest") or {})
+        try:
+            return self._survey.mounts()
+        except (VaultPermissionError, VaultProxyError):
+            if "mounts" in recorded["unreadable"]:
+                raise
+        # Fall back to the mounts in the manifest. Skip the database check, because it sends a write request, and paths
+        # from a manifest are not trusted for writes.
+        if any(mount["type"] == "database" for mount in recorded["mounts"]):
+            self.unchecked.append("database connections (permission denied: GET sys/mounts or sys/auth)")
+        return [mount for mount in recorded["mounts"] if mount["type"] != "database"]
+
+    def _check_mount(self, mount: Mapping[str, Any]) -> None:
+        try:
+            if is_dead(self._survey, mount):
+                self.problems.append(
+                    f"The mount {mount['path']} is unavailable, because its plugin {mount['type']} is not running. "
+                    "Install the plugin on every node, and reload the plugin. Do not disable the mount: that deletes "
+                    "its data."
+                )
+        except VaultApiError as error:
+            self.problems.append(f"The mount {mount['path']} fails: {hide_credentials(format_errors(error))}")
+
+    def _check_reviewers(self, mounts: Sequence[Mapping[str, Any]]) -> None:
+        """Vault does not show the token, and only an application's login could test it."""
+        for mount in mounts:
+            path, has_token = mount["path"], None
+            if mount["type"] != "kubernetes" or not path.startswith("auth/"):
+                continue
+            with self._checking(f"token_reviewer_jwt of {path}"):
+                has_token = self._has_reviewer_token(path)
+            if has_token is False:
+                continue
+            program, config = self._pod_program, shlex.quote(f"{path}config")
+            # A write replaces the whole configuration, so the command repeats the other settings.
+            self.problems.append(
+                f"The mount {path} {'has' if has_token else 'may have'} a token_reviewer_jwt from the snapshot. If its "
+                "service account was recreated, as with the namespace, every login there gets 403. In that case, save "
+                f"a new token of that account in FILE, and run: {program} read -format=json -field=data {config} | "
+                f"{program} write {config} - token_reviewer_jwt=@FILE"
+            )
+
+    def _has_reviewer_token(self, mount: str) -> bool | None:
+        """Return None if the server is too old to report it."""
+        try:
+            return self._survey.read(f"{mount}config").get("token_reviewer_jwt_set")
+        except VaultApiError as error:
+            if error.status != 404:
+                raise
+            return False
+
+    def _check_connections(self, mount: str) -> None:
+        for name in self._survey.keys(f"{mount}config"):
+            with self._checking(f"connection {mount}config/{name}"):
+                try:
+                    self._survey.write(f"{mount}reset/{name}")
+                    if self._survey.read(f"{mount}config/{name}").get("verify_connection") is False:
+                        self.unchecked.append(f"connection {mount}config/{name} (verify_connection is false)")
+                except VaultApiError as error:
+                    self.problems.append(
+                        f"The database connection {mount}config/{name} fails: "
+                        f"{hide_credentials(format_errors(error))}. "
+                        "If its password was rotated after the snapshot, set a new one in the database and in Vault."
+                    )
+
+    def _check_leases(self, path: str, count: int, started_at: int) -> None:
+        if not is_root_lease_path(path):
+            self.unchecked.append(f"{count} leases at {path}")
+            return
+        lease_ids = self._survey.lease_ids(path)
+        leases = map(self._survey.lease, lease_ids[:MAX_LEASE_LOOKUPS])
+        restored = [lease for lease in leases if lease and parse_time(lease["issue_time"]) <= started_at]
+        skipped = len(lease_ids[MAX_LEASE_LOOKUPS:])
+        revoked, expired = max(0, count - len(restored) - skipped), sum(lease["ttl"] <= 0 for lease in restored)
+        self.leases.append({"path": path, "in_snapshot": count, "revoked": revoked, "not_revoked": expired})
+        if skipped:
+            self.unchecked.append(f"{skipped} more leases at {path}")
+        if revoked:
+            self.problems.append(
+                f"Leases at {path}: {revoked} of {count} were revoked. The affected applications need new credentials."
+            )
+        if expired:
+            self.problems.append(
+                f"Leases at {path}: {expired} of {count} are expired but not revoked yet. The cluster keeps trying to "
+                "revoke them."
+            )
+
+
+def check_cluster(
+    client: VaultClient, nodes: Sequence[str], snapshot: ChosenSnapshot, started_at: str, databases: bool
+) -> dict[str, Any]:
+    """Return the result of `Postcheck.run` on the leader, and the problems of the nodes. Raises VaultError."""
+    leader = client.for_listed_leader(nodes, 30) if nodes else avoid_standby_reads(client)
+    is_openbao = read_health(client).product == OPENBAO
+    program = "bao" if is_openbao else "vault"
+    checks = Postcheck(Survey(leader, 60), snapshot, program if client.connection.kubernetes else "")
+    result = checks.run(parse_time(started_at), namespaces=is_openbao, databases=databases)
+    if nodes:
+        result["problems"] += list_stale_names(
+            read_cluster([VaultClient(client.for_node(url).connection) for url in nodes]).nodes
+        )
+    return result

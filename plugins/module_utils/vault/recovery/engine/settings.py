@@ -1,0 +1,382 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The options of a recovery. Each has the name of a variable of the role vault_recovery, without the prefix."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
+
+from ....base.errors import RecoveryError
+from ....base.redaction import hide_url
+from ....net.addresses import has_credentials, normalize_address
+from ....vault_api.login.key_shares import describe_invalid, drop_repeated, find_key_shares
+from ...backup.schedule import DEFAULT_RPO
+from ...catalog.choice import CANDIDATES
+from ...catalog.escrows import locate_escrow
+from ...catalog.request import LATEST, Request
+from ...catalog.sources import read_request
+
+AUTH_OPTIONS = (
+    *("auth_method", "mount_point", "token", "token_path", "token_file", "role_id", "secret_id", "username"),
+    *("password", "jwt", "cert_auth_public_key", "cert_auth_private_key", "aws_profile", "aws_access_key"),
+    *("aws_secret_key", "aws_security_token", "aws_iam_server_id", "region", "namespace"),
+)
+
+# The names of answers in `Settings.typed`.
+AGE_KEY, KEY_SHARES, LOGIN, PROMOTER = "age_key", "key_shares", "login", "promoter"
+CONFIRMATION, LEASES, TAKEOVER_KEYS = "confirmation", "leases", "takeover_keys"
+TARGET_TOKEN = "target_token"  # noqa: S105 - the name of a question
+PKI_TOKEN = "signer"  # noqa: S105 - the name of a question
+
+
+class Host(NamedTuple):
+    """An inventory host, with its variables vault_api_addr, vault_product and vault_quorum_node_id.
+
+    `transit_url` is the address of its transit seal. `site` is ``a`` or ``b`` in a failover.
+    `unit` is the systemd unit of its server, if discovery.py has found it.
+    """
+
+    name: str
+    url: str
+    product: str = ""
+    transit_url: str = ""
+    node_id: str = ""
+    site: str = ""
+    unit: str = ""
+
+
+@dataclass(frozen=True, repr=False)
+class Settings:
+    """See roles/vault_recovery/meta/argument_specs.yml. Paths are absolute.
+
+    Attributes:
+        namesake: the local path that vault_recovery_snapshot may mean. See vault/catalog/sources.py.
+        hosts: the hosts that may run the nodes.
+        production: the hosts of both sites, on which the source cluster may still run.
+        has_default_store: the stores are from vault_store, and not from a variable of the recovery.
+        escrow_stores: the variable vault_escrow_stores.
+        previous_auth: the variable vault_protect_previous_auth.
+        takeover: see `Context.takes_over`, which the steps ask instead.
+        drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
+        quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
+        failover_to: the site that a failover makes active. See `for_failover`.
+        replaces_node, replace_confirm: whether to replace a lost node, and the variable vault_replace_confirm.
+        lock_id: ID of the locks on the nodes. By default, the journal has it.
+        ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
+        binary: the variable vault_binary.
+        inventories, is_in_kit: how ansible-playbook was called, for a command that addresses the same nodes.
+        variable_warnings: those of the playbook's first task, which the result repeats.
+        typed: the answer to each `Question` by its name, which is None without a terminal.
+    """
+
+    directory: str
+    snapshot: str = ""
+    namesake: str = ""
+    nodes: list[str] = field(default_factory=list)
+    hosts: list[Host] = field(default_factory=list)
+    production: list[Host] = field(default_factory=list)
+    kubernetes: dict[str, Any] = field(default_factory=dict)
+    tls_server_name: str = ""
+    resolve: dict[str, str] = field(default_factory=dict)
+    ca_cert: str = ""
+    namespace: str = ""
+    store: dict[str, Any] = field(default_factory=dict)
+    other_stores: list[dict[str, Any]] = field(default_factory=list)
+    has_default_store: bool = False
+    escrow_stores: list[dict[str, Any]] = field(default_factory=list)
+    age_identity: str = ""
+    snapshot_candidates: int = CANDIDATES
+    seal: str = ""
+    accept_unauthenticated_log: bool = False
+    drop_leases: list[str] = field(default_factory=list)
+    allow_other_product: bool = False
+    allow_audit_removal: bool = False
+    transit_url: str | None = None
+    confirm: str = ""
+    origin_isolated: bool = False
+    takeover: bool | None = None
+    seal_lost: bool | None = None
+    binary: str = ""
+    pki_token: str = ""
+    key_shares: list[str] = field(default_factory=list)
+    auth: dict[str, Any] = field(default_factory=dict)
+    previous_auth: list[dict[str, Any]] = field(default_factory=list)
+    generate_root_enabled: bool = False
+    target_token: str = ""
+    target_key_shares: list[str] = field(default_factory=list)
+    canaries: list[str] = field(default_factory=list)
+    dynamic_canaries: list[str] = field(default_factory=list)
+    rto: float = 900.0
+    rpo: float = DEFAULT_RPO
+    wait_timeout: float = 120.0
+    redundancy_timeout: float = 120.0
+    metrics_file: str = ""
+    force_unlock: str = ""
+    accept_risks: list[str] = field(default_factory=list)
+    create_directories: list[str] = field(default_factory=list)
+    directory_prefixes: list[str] = field(default_factory=lambda: ["/var/log"])
+    log_command: str = ""
+    drill: bool = False
+    quorum: bool = False
+    quorum_lost: list[str] = field(default_factory=list)
+    quorum_data_path: str = ""
+    quorum_wait_timeout: float = 120.0
+    failover_to: str = ""
+    failover_confirm: str = ""
+    failover_lost: list[str] = field(default_factory=list)
+    failover_command: str = ""
+    failover_planned_only: bool = False
+    replaces_node: bool = False
+    replace_confirm: list[str] = field(default_factory=list)
+    lock_id: str = ""
+    ask_token: bool = False
+    inventories: list[str] = field(default_factory=list)
+    is_in_kit: bool = False
+    variable_warnings: list[str] = field(default_factory=list)
+    typed: dict[str, Any] = field(default_factory=dict)
+    versions: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def directory_variable(self) -> str:
+        """The name of the variable that sets `directory`, except in a drill."""
+        if self.failover_to:
+            return "vault_failover_directory"
+        return "vault_quorum_directory" if self.quorum else "vault_recovery_directory"
+
+    @property
+    def request(self) -> Request:
+        """The meaning of `snapshot`."""
+        return read_request(self.snapshot, has_store=bool(self.store))
+
+    @property
+    def from_store(self) -> bool:
+        """Whether the snapshot is in a store. A path overrides the store, so one variables file works for both."""
+        return bool(self.store) and not self.request.is_path
+
+    @property
+    def stores(self) -> list[dict[str, Any]]:
+        """All stores of ordinary snapshots."""
+        return [self.add_age_key(store) for store in (self.store, *self.other_stores)]
+
+    def list_escrow_stores(self, stores: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+        """Return the places of the escrow snapshots that belong to these stores."""
+        return [*map(locate_escrow, stores), *map(self.add_age_key, self.escrow_stores)]
+
+    def add_age_key(self, store: dict[str, Any]) -> dict[str, Any]:
+        """Return a store. If it is encrypted and has no private key of its own, it gets the common one."""
+        identity = self.age_identity or self.typed.get(AGE_KEY)
+        return {**store, "age_identity": identity} if identity and needs_age_key(store) else store
+
+    @property
+    def shares(self) -> list[str]:
+        """The distinct key shares of the source cluster, from the variable or from the prompt."""
+        return drop_repeated(self.key_shares or find_key_shares(self.typed.get(KEY_SHARES)))
+
+    @property
+    def target_shares(self) -> list[str]:
+        """The distinct key shares of the cluster that is replaced."""
+        return drop_repeated(self.target_key_shares) or self.shares
+
+    @property
+    def has_auth(self) -> bool:
+        """Whether a variable sets the login. A client certificate without an auth method only opens the connection."""
+        return sorted(self.auth) not in ([], ["cert_auth_private_key", "cert_auth_public_key"])
+
+    @property
+    def login(self) -> dict[str, Any]:
+        """The login to the restored cluster, from the variable or from the prompt."""
+        if self.has_auth:
+            return self.auth
+        token = (self.typed.get(LOGIN) or "").strip()
+        return {"auth_method": "token", "token": token} if token else {}
+
+    @property
+    def login_namespace(self) -> str:
+        """The namespace of the login. It can differ from that of the canaries."""
+        return str(self.login.get("namespace", self.namespace) or "") if self.login else ""
+
+    @property
+    def canary_namespace(self) -> str:
+        """The namespace of the canaries."""
+        return self.namespace or self.login_namespace
+
+    @property
+    def accepted_risks(self) -> list[str]:
+        """The kinds of accepted risks. The nodes of a drill cannot reach the databases, so they revoke no leases."""
+        return [kind for kind in ",".join([*self.accept_risks, "leases" if self.drill else ""]).split(",") if kind]
+
+    def list_node_hosts(self) -> list[str]:
+        """Return the hosts whose nodes this run addresses. The request to a copy must not go through production."""
+        hosts = self.production if self.failover_to else self.hosts
+        nodes = [url.rstrip("/") for url in self.nodes]
+        return [host.name for host in hosts if not nodes or host.url in nodes]
+
+    def for_drill(self, hosts: list[Host], directory: str, lock_id: str, rto: float) -> Settings:
+        """Return the settings for a drill, without any option that points to the production cluster.
+
+        The caller has checked that the hosts cannot reach the source cluster, and deletes the copy afterwards.
+        """
+        return replace(
+            self,
+            drill=True,
+            takeover=False,
+            hosts=hosts,
+            directory=directory,
+            lock_id=lock_id,
+            rto=rto,
+            nodes=[],
+            kubernetes={},
+            tls_server_name="",
+            resolve={},
+            confirm="",
+            drop_leases=[],
+            metrics_file="",
+            origin_isolated=True,
+            redundancy_timeout=1,
+        )
+
+    def for_failover(self, members: list[Host], options: Mapping[str, Any]) -> Settings:
+        """Return the settings that make a site active. `members` are both sites' hosts. Raises RecoveryError."""
+        lost = options.get("lost") or []
+        lost = re.findall(r"[^\s,\[\]'\"]+", lost) if isinstance(lost, str) else [*map(str, lost)]
+        hosts = [host for host in members if host.site == options["to"] and host.name not in lost]
+        urls, problem = [host.url for host in members], ""
+        if self.kubernetes or {host.site for host in members} != {"a", "b"}:
+            problem = "it needs hosts in the inventory groups 'vault' and 'vault_site_b'. Kubernetes is not covered."
+        elif "" in urls or len(set(urls)) < len(urls):
+            problem = "each host needs a vault_api_addr of its own (https://HOST:PORT), and belongs to only one site."
+        elif not hosts:
+            problem = "vault_failover_lost names every host of the site that is to become active."
+        if problem := problem or describe_invalid_nodes(urls, "vault_api_addr") or "":
+            raise RecoveryError(f"Cannot change the active site: {problem} Nothing was changed.")
+        return replace(
+            self,
+            failover_to=options["to"],
+            failover_confirm=str(options.get("confirm") or ""),
+            failover_lost=lost,
+            failover_command=str(options.get("command") or ""),
+            failover_planned_only=bool(options.get("planned_only")),
+            directory=options["directory"],
+            hosts=hosts,
+            production=members,
+            nodes=[],
+            snapshot=self.snapshot or LATEST,
+            drop_leases=[],
+            confirm="",
+            auth=self.auth if self.login else {**self.auth, "auth_method": "token"},
+        )
+
+    def check(self) -> None:
+        """Raise RecoveryError with every mistake in the options."""
+        if mistakes := list(self._find_mistakes()):
+            raise RecoveryError(f"Cannot start the recovery: {' '.join(mistakes)} Nothing was changed.")
+
+    def check_shares(self, *, of_target: bool = False) -> None:
+        """Raise RecoveryError if one of `shares` or `target_shares` is invalid. Unused ones may be placeholders."""
+        if of_target and self.target_key_shares:
+            problem = describe_invalid(self.target_key_shares, "vault_recovery_target_key_shares")
+        elif self.key_shares:
+            problem = describe_invalid(self.key_shares, "vault_recovery_key_shares")
+        else:
+            problem = describe_invalid(find_key_shares(self.typed.get(KEY_SHARES)), "the answer to the prompt")
+        if problem:
+            raise RecoveryError(f"Cannot use the key shares. {problem} Then run the playbook again.")
+
+    def _find_mistakes(self) -> Iterator[str]:
+        if not self.nodes and not self.kubernetes:
+            other = "set vault_kubernetes" if self.quorum else "list the nodes in vault_recovery_nodes"
+            if not self.hosts:
+                yield f"There are no nodes. Use an inventory (-i) with the group 'vault', or {other}."
+            if names := ", ".join(host.name for host in self.hosts if not host.url):
+                yield (
+                    f"These hosts of the inventory group 'vault' have no vault_api_addr: {names}. Set vault_api_addr "
+                    f"(https://HOST:PORT) for each of them, or {other}."
+                )
+            elif self.quorum and len({host.url for host in self.hosts}) < len(self.hosts):
+                yield "Several hosts of the inventory group 'vault' have the same vault_api_addr. Give each its own."
+        if "" in self.nodes:
+            yield "vault_recovery_nodes has an empty item. Set the address of each node to https://HOST:PORT."
+        urls = self.nodes or [host.url for host in self.hosts if not self.kubernetes]
+        if problem := describe_invalid_nodes(urls, "vault_recovery_nodes" if self.nodes else "vault_api_addr"):
+            yield problem
+        if not self.snapshot and not self.quorum:
+            yield (
+                "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or to 'latest' "
+                "for the store in vault_recovery_store or vault_store."
+            )
+        if self.request.is_keyword and not self.store and not self.failover_to:
+            yield (
+                f"The snapshot '{self.snapshot}' needs a store. Set vault_store, or set "
+                "vault_recovery_snapshot to the path of a snapshot or a directory."
+            )
+        if not self.directory:
+            yield f"{self.directory_variable} is empty. Set it to a directory on the controller."
+        if unknown := [name for name in self.auth if name not in AUTH_OPTIONS]:
+            # A name without a value, or the text after a colon, may be part of a secret.
+            names = ", ".join(re.split("[:=]", name)[0] for name in unknown if self.auth[name] is not None)
+            yield (
+                f"vault_recovery_auth has unknown options: {names or 'a name without a value'}. Valid options are "
+                f"{', '.join(AUTH_OPTIONS)}."
+            )
+        if others := [path for path in self.drop_leases if not re.match(r"auth/(?!token(/|$))", path)]:
+            yield (
+                "vault_recovery_drop_leases takes only login paths of the root namespace, such as auth/approle/login, "
+                f"and not {', '.join(map(repr, others))}. Revoke other leases instead: without its lease, a database "
+                "account would stay permanently."
+            )
+        if kinds := ", ".join(sorted(set(self.accepted_risks) - set(STOPPING_RISKS))):
+            yield f"vault_recovery_accept_risks has unknown kinds: {kinds}. Use {', '.join(STOPPING_RISKS)}."
+
+
+def needs_age_key(store: Mapping[str, Any]) -> bool:
+    """Return whether a store is encrypted and has no private key."""
+    return "age_recipients" in store and "age_identity" not in store
+
+
+def describe_invalid_nodes(urls: Sequence[str], source: str) -> str | None:
+    """Return a message about the invalid addresses in the variable `source`, or None.
+
+    The clients also refuse these addresses, but only after the journal and the locks have stored them.
+    """
+    if invalid := [url for url in urls if has_credentials(url)]:
+        problem = "a user name, a password or a query string"
+    elif invalid := [url for url in urls if url and not url.startswith(("https://", "http://"))]:
+        problem = "no https:// or http://"
+    else:
+        return None
+    return (
+        f"These addresses in {source} have {problem}: {', '.join(map(hide_url, invalid))}. Set the address of each "
+        "node to https://HOST:PORT."
+    )
+
+
+def normalize_lists(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options with each list as a list. -e NAME=VALUE always sets a string. Raises RecoveryError."""
+    lists = {name: find_key_shares(options.get(name)) for name in ("key_shares", "target_key_shares")}
+    nodes = options.get("nodes")
+    if isinstance(nodes, str):
+        # The brackets of a list are not those of an IPv6 address. A comma before an @ is part of a password.
+        text = re.sub(r"^\[(?![0-9a-fA-F:]+\])(.*)\]$", r"\1", nodes.strip())
+        nodes = [text] if "@" in text else text.replace(",", " ").split()
+    if isinstance(nodes, list):
+        lists["nodes"] = [normalize_address(str(url or "")) for url in nodes]
+    for name in ("canaries", "dynamic_canaries", "drop_leases"):
+        if isinstance(path := options.get(name), str):
+            if "," in path or path.startswith("["):
+                raise RecoveryError(
+                    f"Cannot start the recovery: vault_recovery_{name} must be a list, because a path may contain a "
+                    "comma. -e NAME=VALUE always sets a string, so use a variables file or JSON. Nothing was changed."
+                )
+            lists[name] = [path] if path else []
+    if isinstance(paths := lists.get("drop_leases", options.get("drop_leases")), list):
+        lists["drop_leases"] = [str(path).strip("/ ") for path in paths]
+    return {**options, **lists}
+
+
+STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock", "addresses", "plugins")
+"""Kinds of risks that can stop a recovery until the operator accepts them."""

@@ -1,0 +1,68 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run the user's command that moves the clients to the new site."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+
+from ....base.redaction import Redactor
+from ....base.text import shorten_output
+from ....vault_api.server_log import hide_credentials
+
+TIMEOUT = 300.0
+_POLL_SECONDS = 0.2
+
+
+def run_shell(command: str, variables: Mapping[str, str], timeout: float = TIMEOUT) -> str:
+    """Run a shell command with these additional environment variables. Return how it has failed, or ""."""
+    # The shell reads the command from its input, because the command may contain a secret.
+    script = f"{{\n{command}\n}} < /dev/null\n".encode()
+    with subprocess.Popen(  # pylint: disable=ansible-bad-function
+        ["/bin/sh", "-s"],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        env={**os.environ, **variables},
+        start_new_session=True,
+    ) as shell:
+        try:
+            printed = _wait(shell, script, timeout)
+        except subprocess.TimeoutExpired:
+            _end_group(shell.pid)
+            return f"did not end within {timeout:g} s, so the playbook has ended its processes"
+        except BaseException:
+            _end_group(shell.pid)
+            raise
+    if not shell.returncode:
+        return ""
+    output = Redactor({"command": command}).text(printed.decode(errors="replace"))
+    output = shorten_output(hide_credentials(output))
+    return f"failed with status {shell.returncode}: {output or 'no output'}"
+
+
+def _wait(shell: subprocess.Popen[bytes], script: bytes | None, timeout: float) -> bytes:
+    """Return the output when the shell and its children have ended. Raises TimeoutExpired."""
+    deadline = time.monotonic() + timeout
+    while True:
+        try:
+            return shell.communicate(script, _POLL_SECONDS)[0]
+        except subprocess.TimeoutExpired:
+            if time.monotonic() >= deadline:
+                raise
+        script = None
+        has_failed = bool(shell.poll())
+        if has_failed:
+            _end_group(shell.pid)
+
+
+def _end_group(leader: int) -> None:
+    """End the shell and its children. A child that went on could move the clients at any later time."""
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(leader, signal.SIGKILL)

@@ -1,0 +1,185 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the reasons against a failover. No function here has a side effect."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from ....vault_api.sites.record import GROUPS
+from ...node.check_results import FAILED
+from .cases import AlreadyActive, Case, HandOver, RestoreStaged, promotes_copy
+from .sites import Member, Sites, list_names, name_site
+
+RUNBOOK = "See the runbook vault-site-lost.md."
+
+
+def find_problems(sites: Sites, case: Case, *, accepts_seal: bool, has_other_snapshot: bool) -> list[str]:
+    """Return every reason against carrying out this case.
+
+    Args:
+        accepts_seal: the operator accepts that a host may be unable to use the seal key.
+        has_other_snapshot: a store or a file can replace a missing staged snapshot.
+    """
+    # The other checks need the reports of the hosts.
+    if problems := list(_check_hosts(sites)):
+        return problems
+    if case.fences:
+        problems += _check_election(sites)
+        problems += _check_old_site(sites)
+    problems += _check_data(sites, case, has_other_snapshot)
+    if not case.restores:
+        problems += _check_cluster_ids(sites)
+    if case.fences:
+        problems += _check_fence(sites, case)
+    if not accepts_seal and not isinstance(case, AlreadyActive):
+        problems += _check_seal(sites)
+    return problems
+
+
+def _join(members: Iterable[Member]) -> str:
+    return ", ".join(list_names(members))
+
+
+def _check_hosts(sites: Sites) -> Iterator[str]:
+    if unknown := sorted(set(sites.lost) - set(list_names(sites.members))):
+        yield f"vault_failover_lost names hosts that are in neither site: {', '.join(unknown)}."
+    missing = [member for member in sites.target if not member.report]
+    for member in missing:
+        yield f"Cannot inspect {member.name}, which is in {sites.site}: {member.error.rstrip('.')}."
+    if missing and len(missing) < len(sites.target):
+        yield f"To continue without {_join(missing)}, add them to vault_failover_lost."
+    for member in sites.members:
+        if not member.report:
+            continue
+        if not member.report["service"]:
+            yield f"{member.name} has no systemd unit of the server. Set vault_recovery_service for that host."
+        elif member in sites.target and not member.report["data_path"]:
+            yield f"{member.name} has no data directory. Set vault_recovery_data_path for that host."
+
+
+def _check_election(sites: Sites) -> Iterator[str]:
+    alive = [member for member in sites.unsealed_voters if member.name not in sites.lost]
+    if sites.may_elect and sites.is_majority(alive):
+        names = ",".join(list_names(sites.voters))
+        yield (
+            f"A majority of {sites.old_site} is running and unsealed ({_join(alive)}), but has elected no leader. That "
+            "site is not lost: read the logs of these nodes, and check the network between them. To give it up and "
+            f"accept the loss of writes, add -e vault_failover_lost={names}"
+        )
+
+
+def _check_old_site(sites: Sites) -> Iterator[str]:
+    """Yield the signs that the old site lives. They no longer count once an interrupted run has begun to fence it."""
+    if sites.is_committed:
+        yield from _check_declared(sites)
+        return
+    old = sites.select_current(sites.others)
+    unstoppable = [member for member in sites.unreachable if member.health.cluster_id]
+    if cut_off := _list_cut_off(sites):
+        yield (
+            f"{', '.join(cut_off)} still run: {sites.site} reaches them, although this controller does not. A site "
+            "that is only cut off from the controller is not lost. Run the playbook where it reaches both sites, or "
+            "have the servers stopped."
+        )
+    elif unstoppable:
+        yield (
+            f"{_join(unstoppable)} still serve the API, but the playbook cannot stop them: "
+            f"{unstoppable[0].error.rstrip('.')}. Repair the connection, or stop the servers yourself."
+        )
+    else:
+        yield from _check_declared(sites)
+    for member in old:
+        hangs = member.report.get("running") and not member.health.reachable
+        if hangs and member.name not in sites.lost:
+            yield (
+                f"The server on {member.name} runs, but does not answer this controller: {member.health.problem} "
+                "If it hangs, add the host to vault_failover_lost, and the playbook stops it."
+            )
+
+
+def _list_cut_off(sites: Sites) -> list[str]:
+    """Return the old hosts, or else the Raft peers, that the target site reaches although this controller does not."""
+    unsealed: set[str] = set()
+    open_peers: set[str] = set()
+    for member in sites.target:
+        unsealed.update(member.report["unsealed"])
+        open_peers.update(member.report["open_peers"])
+    silent = [member for member in sites.select_current(sites.others) if not member.health.reachable]
+    if hosts := [member.name for member in silent if member.name in unsealed]:
+        return hosts
+    unknown_peers = sorted(peer for peer in open_peers if peer not in sites.known_node_ids)
+    return unknown_peers if sites.unreachable else []
+
+
+def _check_declared(sites: Sites) -> Iterator[str]:
+    if undeclared := [member for member in sites.unreachable if member.name not in sites.lost]:
+        names = ",".join(dict.fromkeys([*sites.lost, *list_names(undeclared)]))
+        yield (
+            f"Cannot reach {_join(undeclared)}: {undeclared[0].error.rstrip('.')}. An unreachable site can still "
+            f"accept writes and rotate database passwords. If these hosts are lost, add -e vault_failover_lost={names}"
+        )
+
+
+def _check_data(sites: Sites, case: Case, has_other_snapshot: bool) -> Iterator[str]:
+    """Yield the first reason why the target cannot get the data in this way."""
+    record = sites.record
+    # Only the journal of the interrupted run has the snapshot and the temporary keys of its restore.
+    can_finish = record["active"] == sites.to and (bool(sites.earlier) or not case.restores)
+    with_data = [member for member in sites.select_current(sites.target) if member.report["peers"]]
+    has_snapshot = sites.staged or has_other_snapshot or sites.earlier.get("fetched")
+    if not record["complete"] and not can_finish:
+        yield (
+            f"The hosts record an unfinished change to {name_site(record['active'])}. Finish it with the playbook and "
+            f"the directory that began it, or undo it. {RUNBOOK}"
+        )
+    elif isinstance(case, AlreadyActive) and sites.leader is None:
+        yield f"The active site is {sites.site}, but it has no leader. Unseal it, or use recover_vault_quorum."
+    elif promotes_copy(case) and not with_data:
+        yield f"No node of {sites.site} has current data, and {sites.old_site} has no leader. {RUNBOOK}"
+    elif case.restores and with_data and not sites.earlier:
+        yield (
+            f"{_join(with_data)} hold Raft data, although a standby of Vault is empty. Check the group "
+            f"{GROUPS[sites.to]}. If the data is not needed, stop the servers there, and move it aside."
+        )
+    elif isinstance(case, RestoreStaged) and not has_snapshot:
+        yield f"No host of {sites.site} has a staged snapshot. Set vault_store or vault_recovery_snapshot."
+
+
+def _check_cluster_ids(sites: Sites) -> Iterator[str]:
+    if sites.leader is None:
+        return
+    expected = (None, sites.leader.health.cluster_id)
+    strangers = [member for member in sites.select_current(sites.target) if member.health.cluster_id not in expected]
+    if strangers:
+        yield f"{_join(strangers)} belong to another cluster than {sites.leader.name}. Check the inventory."
+
+
+def _check_fence(sites: Sites, case: Case) -> Iterator[str]:
+    addresses = sites.find_addresses()
+    own = {address for member in sites.target for address in member.report["own_addresses"]}
+    for member in sites.unreachable:
+        found = addresses.get(member.name, [])
+        blocks_itself = not own.isdisjoint([*found, *addresses[""]])
+        if not found or blocks_itself:
+            yield (
+                f"Cannot block {member.name}: on {sites.site}, the name in {member.health.url} has no IP address, or "
+                "has one of that site itself. Add the host's address to /etc/hosts there, or correct vault_api_addr."
+            )
+    needs_nft = list(sites.target) if sites.unreachable else []
+    if isinstance(case, HandOver):
+        # The old site blocks its clients.
+        needs_nft += [member for member in sites.others if member.report]
+    if lacking := [member for member in needs_nft if not member.report["has_nft"]]:
+        yield f"{_join(lacking)} lack the program nft. Install the package nftables there."
+
+
+def _check_seal(sites: Sites) -> Iterator[str]:
+    for member in sites.target:
+        seal = member.report["seal"]
+        if seal["result"] == FAILED:
+            yield (
+                f"{member.name} cannot use the seal key: {seal['detail'].rstrip('.')}. To continue anyway, add "
+                "seal_key to vault_recovery_accept_risks."
+            )

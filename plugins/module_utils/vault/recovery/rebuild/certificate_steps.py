@@ -1,0 +1,135 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Give the new servers temporary certificates, and replace them with those of the restored cluster's own PKI."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from ....base.files import new_file
+from ....pki.node_certificates import list_shared_names, read_key_type, read_system_bundle
+from ....pki.node_names import is_address, split_certificates
+from ....pki.own_pki import Refusal, sign_node
+from ....report.commands import format_playbook
+from ..engine.context import Context
+from ..engine.operations import list_problems, on_hosts
+from ..engine.run import Operation
+from ..report.record import CERTIFICATE_STEP
+from .certificates import issue_temporary
+from .progress import RebuildRun
+from .questions import get_pki_token
+
+_CA_FILE = "nodes-ca.pem"
+_DNS_NAME = re.compile(r"(?:\*\.)?[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)*")
+_OWN_FILES = (
+    "-e 'vault_server_tls_cert=DIR/{{inventory_hostname}}.pem vault_server_tls_key=DIR/{{inventory_hostname}}.key'"
+)
+
+
+def describe_key(context: Context, host: str) -> dict[str, Any]:
+    """Return the type of the key that a host creates and the names that it requests, or {} if it needs no key."""
+    progress = context.journal.get(RebuildRun)
+    if host not in progress.list_uncertified():
+        return {}
+    plan = progress.plans[host]
+    old = [server["tls"][0]["old_certificate"] for server in progress.servers.values() if server["tls"]]
+    # Clients may verify the name of a load balancer.
+    optional = [host, *list_shared_names(old, plan["old_names"]), progress.reports[host]["survey"]["ip"]]
+    return {
+        "type": read_key_type(plan["server"]["tls"][0]["old_certificate"]),
+        "names": list(filter(None, [*plan["server"]["names"], context.settings.tls_server_name])),
+        "optional_names": [name for name in optional if is_address(name) or _DNS_NAME.fullmatch(name)],
+    }
+
+
+def issue(context: Context, requests: Mapping[str, list[str]]) -> None:
+    """Sign the first request of each host with a temporary CA, and let the controller trust the nodes."""
+    facts = context.state["rebuild"]
+    facts["requests"] = dict(requests)
+    facts["chains"], facts["temporary_ca"], facts["actions"] = {}, "", []
+    if requests:
+        issued = issue_temporary({host: choices[0] for host, choices in requests.items()})
+        facts["chains"], facts["temporary_ca"] = issued["chains"], issued["ca"]
+    trust(context, _list_roots(context) if requests else "")
+
+
+def describe_certificate(context: Context, host: str) -> dict[str, str]:
+    """Return the certificate with which a host starts, and the roots of all hosts."""
+    chain = context.journal.get(RebuildRun).reports[host]["chain"] or context.state["rebuild"]["chains"].get(host, "")
+    return {"chain": chain, "ca": _list_roots(context)}
+
+
+def _list_roots(context: Context) -> str:
+    reports = context.journal.get(RebuildRun).reports.values()
+    return "".join(report["root"] for report in reports) + context.state["rebuild"]["temporary_ca"]
+
+
+def _get_known_cas(context: Context) -> str:
+    return "".join(report["ca"] for report in context.journal.get(RebuildRun).reports.values())
+
+
+def trust(context: Context, roots: str) -> None:
+    """Verify the nodes with the known CAs and these roots from now on. Without any, use the system's CAs."""
+    certificates = dict.fromkeys(split_certificates(_get_known_cas(context) + roots))
+    with new_file(context.directory / _CA_FILE) as file:
+        file.write("".join(certificates).encode())
+    context.state["rebuild"]["ca_file"] = _CA_FILE if certificates else ""
+    context.use_facts()
+
+
+def sign(context: Context) -> None:
+    """Let the restored cluster sign all requests. The data is readable, so a refusal does not fail the recovery."""
+    progress, token = context.journal.get(RebuildRun), get_pki_token(context)
+    if not (progress.own_pki and token):
+        _require_action(context, "")
+        return
+    client = context.client(context.nodes[0], token)
+    trusted = _get_known_cas(context) or read_system_bundle()
+    signed = {}
+    for host, requests in context.state["rebuild"]["requests"].items():
+        result = sign_node(client, progress.own_pki, requests, trusted)
+        if isinstance(result, Refusal):
+            _require_action(context, f"The cluster has not signed a certificate for {host}: {result.reason}")
+            return
+        signed[host] = {"chain": result.chain, "ca": result.ca}
+        progress.expiries.append(result.expires_at)
+    progress.signed = signed
+    # A killed run can leave the nodes with certificates of both CAs.
+    trust(context, _list_roots(context) + "".join(one["ca"] for one in signed.values()))
+
+
+def request_replacement(context: Context) -> list[Operation]:
+    """Ask the hosts to load the signed certificates."""
+    progress = context.journal.get(RebuildRun)
+    operations = []
+    for host, certificate in progress.signed.items():
+        url = progress.plans[host]["api_url"]
+        operations += on_hosts(context, [host], "replace_certificate", url=url, **certificate)
+    return operations
+
+
+def note_replacement(context: Context) -> None:
+    """Stop trusting the temporary CA, unless a node still needs it."""
+    if problems := list_problems(context.answers):
+        _require_action(context, problems)
+        return
+    issue(context, {})
+    expires_at = min(context.journal.get(RebuildRun).expiries)
+    # Clients can read only from now on, so this ends the recovery time.
+    context.record(CERTIFICATE_STEP, {"secrets": context.state["secrets"], "readable_at": None}, expires_at=expires_at)
+    context.say(["The nodes have the certificates of the cluster's own PKI now, so clients can connect."])
+
+
+def _require_action(context: Context, problem: str) -> None:
+    inventory = () if context.takes_over else context.settings.inventories
+    command = format_playbook("install_vault_certificates", inventory, is_in_kit=True)
+    files = "" if context.journal.get(RebuildRun).own_pki else f" {_OWN_FILES}"
+    sentences = [
+        f"Clients reject the nodes, whose certificates are from the temporary CA in {context.directory / _CA_FILE}.",
+        context.hide(problem),
+        f"To install real ones, run in the kit: {command}{files}",
+    ]
+    context.state["rebuild"]["actions"] = [" ".join(filter(None, sentences))]

@@ -1,0 +1,280 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps before a blank host is changed: get the programs, plan the servers, and check the answers."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Iterator, Mapping
+
+from ....base.errors import RecoveryError, StoreError
+from ....report.model import Fact
+from ....vault_api.route import open_socket
+from ...backup.server_files import download
+from ...node.blank_host import NEW_STATES
+from ...node.check_results import FAILED
+from ...node.origin_query import query_nodes
+from ...node.saved_server import Entry, select
+from ...snapshot.passport import get_passport
+from ..common import one_plan
+from ..common.prompts import lacks_key_shares
+from ..engine.context import Context
+from ..restore import escrow_steps, preflight_steps
+from ..restore.origin import check_origin
+from ..restore.plan_summary import count_nodes, iter_data, name_recovery
+from ..restore.progress import RestoreRun
+from ..restore.requirements import FREE_SPACE_FACTOR, Source
+from ..restore.risks import check_key_shares, find_risks
+from ..restore.snapshot_choice import make_downloads
+from . import questions
+from .program import choose_programs, find_program_problem, read_binary
+from .progress import NamespaceRun, RebuildRun
+from .rewrite import HostPlan, describe_plan, list_notes, list_old_urls
+from .survey import PROBE_SECONDS, plan_servers
+
+_TAKEOVER = "the new nodes back up to production's store, and the kit is updated."
+_REHEARSAL = "store and kit stay as they are, and the cluster has no backups."
+
+
+def prepare(context: Context) -> None:
+    """Refuse a living source cluster, and download the programs."""
+    progress, restore = context.journal.get(RebuildRun), context.journal.get(RestoreRun)
+    urls = dict.fromkeys([*restore.origin_urls, *list_old_urls(progress.servers)])
+    restore.origin_urls = [url for url in urls if url not in context.nodes]
+    if not context.settings.origin_isolated and (problem := _describe_living_source(context)):
+        raise RecoveryError(problem)
+
+    progress.installs = _needs_installation(context)
+    if progress.installs:
+        get_programs(context, Source.of(context.state["chosen"]).manifest.get("vault_version") or "")
+    elif context.settings.seal_lost and context.state.get("rebuild", {}).get("has_seal"):
+        raise RecoveryError(
+            "Cannot leave the seal out: an earlier run has initialized these servers with it. Reinstall the hosts."
+        )
+
+
+def _needs_installation(context: Context) -> bool:
+    if any(context.journal.data.get(fact) for fact in ("temporary_cluster_id", "restore")):
+        reports = context.journal.get(RebuildRun).reports.values()
+        return any(report["survey"]["state"] in NEW_STATES for report in reports)
+    # An operator may have finished a failed run by hand. The restore judges such a cluster.
+    responses = query_nodes(context.nodes, None, PROBE_SECONDS, open_socket)
+    return not any(response["cluster_id"] for response in responses)
+
+
+def _describe_living_source(context: Context) -> str:
+    urls = context.journal.get(RestoreRun).origin_urls
+    responses = []
+    for host, report in context.journal.get(RebuildRun).reports.items():
+        responses += [{**one, "from": host} for one in report["origin_responses"] if one["url"] in urls]
+    cluster_id = Source.of(context.state["chosen"]).manifest.get("cluster_id")
+    result, explanation = check_origin(responses, urls, cluster_id, isolated=False)
+    return explanation if result == FAILED else ""
+
+
+def _list_missing(progress: RebuildRun, host: str) -> list[Entry]:
+    present = progress.reports[host]["survey"]["large_files"]
+    entries = select(progress.plans[host]["server"]["entries"], "large")
+    return [entry for entry in entries if entry["sha256"] not in present]
+
+
+def get_programs(context: Context, oldest_version: str) -> None:
+    """Download the programs and the plugins, and find out whether the run needs vault_binary."""
+    progress = context.journal.get(RebuildRun)
+    _download(context)
+    progress.program_problem = "" if context.settings.binary else _find_program_problem(progress, oldest_version)
+
+
+def _download(context: Context) -> None:
+    progress = context.journal.get(RebuildRun)
+    replaced = [server["program"] for server in progress.servers.values() if context.settings.binary]
+    wanted = {entry["sha256"]: entry for host in progress.plans for entry in _list_missing(progress, host)}
+    for sha256, entry in wanted.items():
+        if sha256 not in progress.stored or entry["path"] in replaced:
+            continue
+        directory = None if context.run.check_mode else make_downloads(context)
+        try:
+            progress.files[sha256] = str(download(context.settings.stores, sha256, entry["size"], directory))
+        except StoreError as error:
+            context.warn(f"The saved {entry['path']} is unusable. {error}")
+
+
+def list_available(progress: RebuildRun, host: str) -> list[str]:
+    """Return the checksums of the large files that the controller or the host has."""
+    return [*progress.files, *progress.reports[host]["survey"]["large_files"]]
+
+
+def _find_program_problem(progress: RebuildRun, version: str) -> str:
+    for host, planned in progress.plans.items():
+        machine = progress.reports[host]["survey"]["machine"]
+        if problem := find_program_problem(planned["server"], machine, version, list_available(progress, host)):
+            return problem
+    return ""
+
+
+def preview(context: Context) -> None:
+    """Show the plan before the questions about the seal and the program. Their answers add to it."""
+    progress = context.journal.get(RebuildRun)
+    if progress.program_problem:
+        progress.plans = plan_servers(progress, is_seal_lost=questions.is_seal_lost(context))
+        show(context, count_nodes(context, "blank host"), _iter_plan(context))
+    else:
+        plan(context)
+
+
+def preview_nodes(context: Context) -> None:
+    """Show the plan for servers that already run, before the questions of a takeover."""
+    preflight_steps.preview(context)
+    one_plan.add(context, _iter_purposes(context))
+
+
+def plan(context: Context) -> None:
+    """Plan the server of each host, and show the plan."""
+    progress = context.journal.get(RebuildRun)
+    is_seal_lost = questions.is_seal_lost(context)
+    plans = plan_servers(progress, is_seal_lost=is_seal_lost)
+    data_bytes = FREE_SPACE_FACTOR * (context.state["chosen"].get("state_size") or 0)
+    settle_programs(context, plans, "the snapshot's version or a newer one", data_bytes)
+
+    if questions.get_seal_type(context) == "shamir":
+        context.run.seal_type = "shamir"
+        context.run.key_threshold = get_passport(context.state["chosen"])["threshold"]
+    elif is_seal_lost:
+        _find_escrow(context)
+    show(context, count_nodes(context, "blank host"), _iter_plan(context))
+
+
+def show(context: Context, target: str, facts: Iterable[Fact]) -> None:
+    """Show the plan of a run that builds its servers."""
+    one_plan.show(context, name_recovery(context, target), [*iter_data(context), *facts])
+    if lacks_key_shares(context.run, context.settings):
+        one_plan.add(context, [Fact("Needs", f"{context.run.key_threshold} key shares.")])
+    preflight_steps.show_risks(context, find_risks(context.state["chosen"], {}, {}, time.time()))
+    one_plan.add(context, _iter_purposes(context))
+
+
+def settle_programs(context: Context, plans: Mapping[str, HostPlan], wanted_version: str, data_bytes: int) -> None:
+    """Keep these plans with the programs that are available, if those and the data fit on the hosts."""
+    progress, binary = context.journal.get(RebuildRun), _read_binary(context, wanted_version)
+    for host, planned in plans.items():
+        machine = progress.reports[host]["survey"]["machine"]
+        planned["notes"] += progress.reports[host]["survey"].get("notes", ())
+        progress.plans[host] = choose_programs(planned, machine, list_available(progress, host), binary)
+        _check_space(progress, host, data_bytes)
+
+
+def _read_binary(context: Context, wanted_version: str) -> Entry | None:
+    progress = context.journal.get(RebuildRun)
+    if path := questions.get_binary(context):
+        binary = read_binary(path)
+        progress.files[binary["sha256"]] = binary["path"]
+        return binary
+    if progress.program_problem:
+        raise RecoveryError(
+            f"Cannot build the servers: {progress.program_problem}. Set vault_binary to the path of that program on "
+            f"the controller, in {wanted_version}."
+        )
+    return None
+
+
+def _check_space(progress: RebuildRun, host: str, data: int) -> None:
+    programs = sum(entry["size"] for entry in _list_missing(progress, host))
+    # The uploaded copy of the programs is deleted before the restore.
+    needed, free = programs + max(programs, data), progress.reports[host]["survey"]["free_bytes"]
+    if free < needed:
+        raise RecoveryError(
+            f"Cannot build a server on {host}: it needs {needed >> 20} MiB, but /var/tmp, the program's directory or "
+            f"the data directory has only {free >> 20} MiB free. Free up disk space."
+        )
+
+
+def _find_escrow(context: Context) -> None:
+    context.run.seal_type = "shamir"
+    escrow_steps.choose_escrow(context)
+    if not context.journal.get(RestoreRun).has_escrow:
+        raise RecoveryError(
+            f"Cannot recover without the key of the {questions.get_seal_type(context)} seal: there is no escrow "
+            "snapshot. If one is in another store, set vault_escrow_stores. See the runbook vault-kms-lost.md."
+        )
+
+
+def iter_installations(context: Context) -> Iterator[Fact]:
+    """Yield the facts about the new servers. Hosts with the same program share a line."""
+    progress = context.journal.get(RebuildRun)
+    by_program: dict[str, list[HostPlan]] = {}
+    for planned in progress.plans.values():
+        saved = f"{planned['server']['product']} {planned['server']['version']}".strip()
+        by_program.setdefault("the program that you name" if progress.program_problem else saved, []).append(planned)
+    for program, plans in by_program.items():
+        hosts = ", ".join(planned["node_id"] for planned in plans)
+        sources = ", ".join(dict.fromkeys(planned["source"] for planned in plans))
+        yield Fact("Hosts", f"Install {program} on {hosts}, as on {sources}.")
+    for planned in progress.plans.values():
+        yield from one_plan.label("Hosts", list_notes(planned))
+        yield from one_plan.label("Later", planned["todo"])
+        yield from one_plan.label(one_plan.DETAIL, describe_plan(planned))
+    if needs := [need["description"] for need in questions.list_open_needs(progress)]:
+        yield Fact("Needs", f"You must enter {'; '.join(needs)}.")
+
+
+def _iter_plan(context: Context) -> Iterator[Fact]:
+    progress = context.journal.get(RebuildRun)
+    yield from iter_installations(context)
+    if uncertified := ", ".join(progress.list_uncertified()):
+        text = f"Create private keys on {uncertified}, and start behind a temporary CA."
+        if progress.own_pki and context.takes_over is not False:
+            text += f" In a takeover, the mount {progress.own_pki['mount']} can sign their certificates."
+        yield Fact("TLS", text)
+    if context.takes_over is None:
+        yield Fact(
+            one_plan.DETAIL, "Without a terminal, the run is a rehearsal, unless vault_recovery_takeover is true."
+        )
+
+
+def _iter_purposes(context: Context) -> Iterator[Fact]:
+    if context.takes_over is None:
+        yield Fact("Purpose", f"In a takeover, {_TAKEOVER}")
+        yield Fact("Purpose", f"In a rehearsal, {_REHEARSAL}")
+    else:
+        yield Fact("Purpose", f"TAKEOVER: {_TAKEOVER}" if context.takes_over else f"REHEARSAL: {_REHEARSAL}")
+
+
+def note_purpose(context: Context) -> None:
+    """Keep and show whether this run replaces production."""
+    if context.takes_over is None and context.run.check_mode:
+        return
+    context.run.is_takeover = questions.is_takeover(context)
+    if context.takes_over and (source := context.journal.get(NamespaceRun).living_source):
+        raise RecoveryError(f"Cannot take over. {source} Stop the source cluster, or choose a rehearsal.")
+    if context.takes_over and _describe_living_source(context):
+        raise RecoveryError(
+            "Cannot take over: the new hosts reach the source cluster, which still runs. Two clusters must not write "
+            "to one store. Stop the source cluster, or choose a rehearsal."
+        )
+    if context.settings.takeover is None and not questions.has_typed_purpose(context):
+        outcome = "does not start the backups" if context.takes_over is None else "is a REHEARSAL"
+        one_plan.add(context, [Fact("Purpose", f"This run {outcome}, because vault_recovery_takeover is not set.")])
+    else:
+        one_plan.add(context, [fact._replace(label=one_plan.DETAIL) for fact in _iter_purposes(context)])
+
+
+def check_secrets(context: Context) -> None:
+    """Fail if a withheld value is missing, because the server would silently run without that setting."""
+    needs = questions.list_open_needs(context.journal.get(RebuildRun))
+    answered = questions.read_typed_secrets(needs, context.settings.typed)
+    if missing := [f"{need['name']} ({need['description']})" for need in needs if need["name"] not in answered]:
+        raise RecoveryError(
+            f"Cannot build the servers: there is no terminal to ask for {', '.join(missing)}. Set these names in the "
+            f"dictionary {questions.SECRETS}. An empty value omits the setting."
+        )
+
+
+def check_risks(context: Context) -> None:
+    """Judge the risks that need no node. The restore shows the others."""
+    chosen = context.state["chosen"]
+    # The key shares may have selected an escrow snapshot, and with it an older state.
+    one_plan.add(context, iter_data(context))
+    preflight_steps.count_key_shares(context)
+    risks = [*find_risks(chosen, {}, {}, time.time()), *check_key_shares(chosen, context.settings.shares)]
+    preflight_steps.judge_risks(context, risks)

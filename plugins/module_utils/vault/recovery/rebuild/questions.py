@@ -1,0 +1,167 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The questions of a recovery that builds its servers, and their answers. A variable replaces each of them."""
+
+from __future__ import annotations
+
+import base64
+import os
+from collections.abc import Iterable, Mapping
+
+from ....base.errors import RecoveryError
+from ....base.files import MAX_SECRET_BYTES, explain, read_regular
+from ....pki.own_pki import list_sign_paths
+from ...node.saved_server import Need
+from ...snapshot.passport import get_passport
+from ..engine.context import Context
+from ..engine.run import Question
+from ..engine.settings import PKI_TOKEN
+from .progress import NamespaceRun, RebuildRun
+from .rewrite import has_seal
+
+SECRETS = "vault_recovery_server_secrets"
+_SEAL, _BINARY, _TAKEOVER, _INSTALL = "seal", "binary", "takeover", "install"
+
+
+def list_for_plan(context: Context) -> list[Question]:
+    """Return the questions on which the plan depends."""
+    questions = []
+    if _can_use_seal(context) and context.settings.seal_lost is None:
+        text = (
+            f"Can the new hosts use the key of the {get_seal_type(context)} seal? Type yes, or type lost to recover "
+            "with the escrow snapshot and the recovery keys"
+        )
+        questions.append(Question(name=_SEAL, text=text, is_secret=False, choices=["yes", "lost"]))
+    return questions + list_for_program(context)
+
+
+def list_for_program(context: Context) -> list[Question]:
+    """Return the question for vault_binary, if the saved program is unusable."""
+    problem = context.journal.get(RebuildRun).program_problem
+    text = f"Enter the path of the server's program (vault_binary), because {problem}"
+    return [Question(name=_BINARY, text=text, is_secret=False, choices=[])] if problem else []
+
+
+def list_for_release(context: Context) -> list[Question]:
+    """Return the question whether to install the Helm release."""
+    progress, pods = context.journal.get(NamespaceRun), context.run.kubernetes or {}
+    text = f"Install the release {progress.release} in the context {pods.get('context', 'of this pod')}? Type yes or no"
+    question = Question(name=_INSTALL, text=text, is_secret=False, choices=["yes", "no"])
+    return [question] if context.takes_over is None or progress.lost_context else []
+
+
+def may_install(context: Context) -> bool:
+    """Return whether the operator has agreed to the installation, or has set the purpose of the run instead."""
+    answer = context.settings.typed.get(_INSTALL)
+    if answer is not None:
+        return str(answer) == "yes"
+    # The current context may be any cluster, and the values can have secrets.
+    is_context_chosen = not context.journal.get(NamespaceRun).lost_context
+    return is_context_chosen and context.takes_over is not None
+
+
+def list_for_purpose(context: Context) -> list[Question]:
+    """Return the question whether the new cluster replaces production."""
+    nodes = "pods" if context.run.kubernetes else "hosts"
+    text = f"Type takeover if these {nodes} replace production, or type rehearsal"
+    question = Question(name=_TAKEOVER, text=text, is_secret=False, choices=[_TAKEOVER, "rehearsal"])
+    return [question] if context.takes_over is None else []
+
+
+def list_for_secrets(context: Context) -> list[Question]:
+    """Return the questions for the values that the kit does not hold."""
+    progress = context.journal.get(RebuildRun)
+    questions = list_for_needs(context)
+    # Production would not know the certificates that a copy has signed, and could not revoke them.
+    offers_pki = context.takes_over and progress.list_uncertified() and not context.settings.pki_token
+    if progress.own_pki and offers_pki:
+        paths = " or ".join(list_sign_paths(progress.own_pki))
+        text = (
+            f"Enter a token that may sign the nodes' certificates at {paths}, and that is older than the snapshot. "
+            "Leave it empty to keep the temporary CA"
+        )
+        questions.append(Question(name=PKI_TOKEN, text=text, is_secret=True, choices=[]))
+    return questions
+
+
+def list_for_needs(context: Context) -> list[Question]:
+    """Return the questions for the withheld values of the servers."""
+    return [_ask_for(need) for need in list_open_needs(context.journal.get(RebuildRun))]
+
+
+def _ask_for(need: Need) -> Question:
+    subject = f"the path of your copy of {need['name']}" if need["is_file"] else need["name"]
+    text = f"Enter {subject}, which is {need['description']}. Leave it empty to omit that setting"
+    return Question(name=_name_answer(need), text=text, is_secret=True, choices=[])
+
+
+def _name_answer(need: Need) -> str:
+    return f"secret {need['name']}"
+
+
+def list_open_needs(progress: RebuildRun) -> list[Need]:
+    """Return the withheld values that neither a variable nor a file on the host provides."""
+    needs = {}
+    for host, plan in progress.plans.items() if progress.installs else ():
+        report = progress.reports[host]
+        provided = {*report["given_secrets"], *report["survey"]["secret_files"]}
+        needs.update({need["name"]: need for need in plan["server"]["needs"] if need["name"] not in provided})
+    return list(needs.values())
+
+
+def read_typed_secrets(needs: Iterable[Need], typed: Mapping[str, str | None]) -> dict[str, str]:
+    """Return the answered needs in the form of SECRETS. Raises RecoveryError."""
+    secrets = {}
+    for need in needs:
+        answer = typed.get(_name_answer(need))
+        if answer is not None:
+            secrets[need["name"]] = _read_file(need, answer) if answer and need["is_file"] else answer
+    return secrets
+
+
+def _read_file(need: Need, path: str) -> str:
+    try:
+        content = read_regular(os.path.expanduser(path), MAX_SECRET_BYTES)
+    except OSError as error:
+        # The answer may be the secret itself, so the message does not show it.
+        raise RecoveryError(
+            f"Cannot read your copy of {need['name']}: {explain(error)}. Enter the path of a file on the controller."
+        ) from None
+    return content.decode() if content.isascii() else f"base64:{base64.b64encode(content).decode()}"
+
+
+def get_seal_type(context: Context) -> str:
+    """Return the seal of the chosen snapshot."""
+    return get_passport(context.state["chosen"])["seal_type"]
+
+
+def _can_use_seal(context: Context) -> bool:
+    return get_seal_type(context) != "shamir" and has_seal(context.journal.get(RebuildRun).servers)
+
+
+def is_seal_lost(context: Context) -> bool:
+    """Return whether the new servers get no seal stanza."""
+    settings = context.settings
+    return not _can_use_seal(context) or bool(settings.seal_lost) or settings.typed.get(_SEAL) == "lost"
+
+
+def get_binary(context: Context) -> str:
+    """Return the path of the operator's program, or ""."""
+    return os.path.expanduser(context.settings.binary or context.settings.typed.get(_BINARY) or "")
+
+
+def is_takeover(context: Context) -> bool | None:
+    """Return whether the operator has typed that the nodes replace production. Existing pods may leave that open."""
+    answer = context.settings.typed.get(_TAKEOVER)
+    return None if answer is None and context.run.kubernetes else answer == _TAKEOVER
+
+
+def has_typed_purpose(context: Context) -> bool:
+    """Return whether the operator has answered the question of `list_for_purpose`."""
+    return context.settings.typed.get(_TAKEOVER) is not None
+
+
+def get_pki_token(context: Context) -> str:
+    """Return the token with which the restored cluster signs, or ""."""
+    return str(context.settings.pki_token or context.settings.typed.get(PKI_TOKEN) or "").strip()

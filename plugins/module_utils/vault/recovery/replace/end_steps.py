@@ -1,0 +1,63 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps that end a replacement."""
+
+from __future__ import annotations
+
+from ....base.errors import RecoveryError
+from ....report.commands import format_playbook
+from ....report.model import Fact, Fix, Level, Outcome, Verdict
+from ....report.terminal import render_outcome
+from ....vault_api.nodes.health import read_health, read_peers
+from ....vault_api.products import parse_version
+from ..common.failure_steps import get_failure
+from ..engine.context import Context
+from ..rebuild.progress import RebuildRun
+from . import membership
+from .progress import ReplaceRun
+
+
+def finish(context: Context) -> None:
+    """Show the result. A voter without an agent is a failure, because the backups stop when it becomes the leader."""
+    progress, takeover = context.journal.get(ReplaceRun), context.journal.get(ReplaceRun).takeover
+    if takeover["problem"]:
+        raise RecoveryError(f"{progress.host} is a voter, but its agent or the kit is not ready. {takeover['problem']}")
+    todo = [*context.journal.get(RebuildRun).plans[progress.host]["todo"], *takeover["notes"]]
+    todo.append(f"Add {progress.host} to DNS, the load balancer, the monitoring and your own inventory.")
+    if context.journal.get(RebuildRun).plans[progress.host]["server"]["tls"]:
+        todo.append("Set up the renewal of its certificate.")
+    version = read_health(context.client(context.nodes[-1])).version
+    if parse_version(version) != parse_version(progress.version):
+        todo.append(f"Install one version on all nodes: {progress.host} has {version}, the leader {progress.version}.")
+    protect = format_playbook("protect_vault", is_in_kit=True)
+    steps = [*map(Fix, context.clean(todo)), Fix("Destroy the backup login of a lost host, in the kit:", protect)]
+    facts = [
+        Fact("Peers", f"New: {context.nodes[-1]}. Removed: {', '.join(progress.lost) or 'none in this run'}."),
+        Fact("Backups", f"The store has the new snapshot {takeover['snapshot']}, and the kit has today's nodes."),
+    ]
+    attention = list(map(Fix, context.settings.variable_warnings))
+    context.show(render_outcome(Outcome(_build_headline(context, progress.host), facts, steps, attention)))
+    context.journal.archive()
+    context.outcome["ended"] = True
+
+
+def _build_headline(context: Context, host: str) -> Verdict:
+    with membership.reading(context) as leader:
+        voters = [peer["node_id"] for peer in read_peers(leader) if peer["voter"]]
+        servers = membership.read_servers(leader)
+    healthy = [one for one in voters if one in servers and membership.is_healthy_voter(servers[one])]
+    quorum = len(voters) // 2 + 1
+    tolerance = max(0, len(healthy) - quorum)
+    health = f"Healthy voters: {len(healthy)} of {len(voters)}. Failure tolerance: {tolerance}."
+    level = Level.GOOD if tolerance and healthy == voters else Level.DOUBTFUL
+    return Verdict(f"JOINED. {host} is a voter. {health}", level)
+
+
+def fail(context: Context) -> None:
+    """Report the error and the changes. The journal stays, because the new host knows this run by its ID."""
+    failure = get_failure(context)
+    problem = failure.message.replace(" Nothing was changed.", "")
+    changes = context.run.preparations or ["This run has installed no server, and removed no peer."]
+    message = " ".join([problem, *changes])
+    context.outcome.update(ended=True, failed=True, msg=message, error_type=failure.error_type)

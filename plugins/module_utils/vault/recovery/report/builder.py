@@ -1,0 +1,208 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Build the record of a recovery from its journal."""
+
+from __future__ import annotations
+
+import platform
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from typing import Any
+
+from ....base.renamed import STEP_DETAILS, with_earlier_keys
+from ....base.user import user_name
+from ....vault_api.products import VAULT, name_product
+from ...snapshot.chosen import ChosenSnapshot, get_moment
+from ...snapshot.manifest import known_product
+from ..engine.facts import PostcheckResult
+from ..engine.journal import Journal
+from .record import CHOICE_STEP, RECORD_FORMAT, RECOVERED, SAFETY_STEP, RecoveryRecord, Step
+
+
+@dataclass(frozen=True)
+class RunResult:
+    """Result of one recovery run, as reported by the playbook.
+
+    Attributes:
+        status: RECOVERED or FAILED.
+        objective: recovery time objective in seconds.
+        rpo_objective: maximum age of the data in seconds, or None if there is no objective.
+        problem: the reason for the failure.
+        failed_task: the name of the task that failed.
+        versions: versions of Ansible and other programs, by name.
+        newer_command: the command that restores a newer state than this recovery has, or "".
+        plan: the plan of this run, with its details.
+    """
+
+    status: str
+    objective: float
+    rpo_objective: float | None = None
+    problem: str | None = None
+    failed_task: str | None = None
+    versions: Mapping[str, Any] = field(default_factory=dict)
+    newer_command: str = ""
+    variable_warnings: Sequence[str] = ()
+    plan: Sequence[str] = ()
+
+
+def build_record(journal: Journal, run_result: RunResult, now: datetime) -> RecoveryRecord:
+    """Return the record of a recovery whose run ends now."""
+    data = journal.data
+    started = datetime.fromisoformat(data["started_at"])
+    # Use the restored snapshot, or the selected snapshot if the restore has not run yet.
+    snapshot: ChosenSnapshot = data.get("snapshot") or data.get("chosen") or ChosenSnapshot()
+    recovered = run_result.status == RECOVERED
+    # Ignore readable_at if the recovery failed. It can be set even then: the static canaries were read, and a later run
+    # or a dynamic canary failed afterward.
+    readable = data.get("readable_at") if recovered else None
+    rto = (datetime.fromisoformat(readable) - started).total_seconds() if readable else None
+    late = (now - started).total_seconds() > run_result.objective
+    moment = get_moment(snapshot)
+    failover = data.get("failover") or {}
+    last_write = _find_last_write(data, snapshot)
+    rpo = _measure_age(datetime.fromisoformat(moment), last_write, data["steps"]) if moment else None
+    # A planned failover takes its snapshot after the last write.
+    rpo = 0.0 if failover.get("stopping") else rpo
+    rpo_objective = run_result.rpo_objective
+    restored = recovered or journal.restore == "done"
+    rpo_met = None if not restored or rpo is None or rpo_objective is None else rpo <= rpo_objective
+    has_intact_log = "replay" in snapshot and not snapshot.get("log_notes")
+    if has_intact_log and not rpo_met:
+        # An outage is always longer than an objective of seconds, and nothing shows when the last write was accepted.
+        rpo_met = None
+    product = data.get("product") or known_product(snapshot.get("manifest") or {}) or VAULT
+    steps: list[Step] = data["steps"]
+    server = ", ".join(data.get("server_versions") or [])
+    record: RecoveryRecord = {
+        "format": RECORD_FORMAT,
+        "status": run_result.status,
+        "product": product,
+        "problem": run_result.problem and name_product(run_result.problem, product),
+        "failed_task": run_result.failed_task,
+        "started_at": data["started_at"],
+        "finished_at": now.isoformat(timespec="milliseconds"),
+        "nodes": data["nodes"],
+        "cluster_id": data.get("restored_cluster_id") or (snapshot.get("manifest") or {}).get("cluster_id"),
+        "runs": data["runs"],
+        "operator": f"{user_name()}@{platform.node()}",
+        "versions": {**run_result.versions, **({"server": server} if server else {})},
+        "snapshot": {
+            "path": snapshot.get("path"),
+            "store": snapshot.get("store"),
+            "taken_at": snapshot.get("taken_at"),
+            "index": snapshot.get("index"),
+            "sha256": snapshot.get("sha256"),
+            "size": snapshot.get("size"),
+            "manifest": snapshot.get("manifest"),
+            "restore_test": snapshot.get("restore_test"),
+        },
+        "rejected_snapshots": [_describe_rejection(rejection) for rejection in snapshot.get("rejected") or []],
+        "safety_snapshot": data.get("safety_snapshot"),
+        "restore": journal.restore,
+        "rpo_seconds": None if rpo is None else round(rpo, 3),
+        "rpo_objective_seconds": rpo_objective,
+        "rpo_met": rpo_met,
+        "rto_seconds": None if rto is None else round(rto, 3),
+        "rto_objective_seconds": run_result.objective,
+        "rto_met": rto <= run_result.objective if rto is not None else False if late and not recovered else None,
+        "redundant": data.get("redundant"),
+        "plan": list(run_result.plan),
+        "checks": data.get("checks") or [],
+        "required_actions": [name_product(message, product) for message in _list_actions(data)],
+        "risks": data.get("risks") or [],
+        "postcheck": data.get("postcheck") or PostcheckResult(problems=[], unchecked=[], leases=[]),
+        "secrets": data.get("secrets") or [],
+        "dynamic_canaries": data.get("dynamic_canaries") or [],
+        "steps": [{**step, "detail": with_earlier_keys(step["detail"], STEP_DETAILS)} for step in steps],
+    }
+    if replay := snapshot.get("replay"):
+        record["snapshot"]["replay"] = replay
+    if log_notes := snapshot.get("log_notes"):
+        record["snapshot"]["log_notes"] = log_notes
+    if passed_over := snapshot.get("passed_over"):
+        record["snapshot"]["passed_over"] = passed_over
+    if run_result.newer_command:
+        record["newer_command"] = run_result.newer_command
+    if run_result.variable_warnings:
+        record["variable_warnings"] = list(run_result.variable_warnings)
+    if kit_warnings := data.get("kit_warnings"):
+        record["kit_warnings"] = kit_warnings
+    if moved_to := data.get("moved_to"):
+        record["moved_to"] = moved_to
+    if dropped := snapshot.get("dropped_leases"):
+        record["snapshot"]["dropped_leases"] = dropped
+    if backups := data.get("backups"):
+        record["backups"] = backups
+    if failover:
+        record["failover"] = {
+            name: failover[name] for name in ("to", "planned", "follows", "moves", "lost", "returned")
+        }
+        record["failover"]["fenced_at"] = failover.get("fenced_at")
+        record["failover"]["missing_entries"] = failover.get("missing_entries")
+        record["failover"]["set_aside"] = [f"{host}:{path}" for host, path in data.get("outdated_data", {}).items()]
+    return record
+
+
+def _find_last_write(journal: Mapping[str, Any], snapshot: ChosenSnapshot) -> datetime:
+    """Return the time until which the source cluster may have accepted writes."""
+    if fenced_at := (journal.get("failover") or {}).get("fenced_at"):
+        return datetime.fromisoformat(fenced_at)
+    # A cluster that is rolled back serves its clients until the restore, which follows the safety snapshot.
+    safety_steps = [step for step in journal["steps"] if step["name"] == SAFETY_STEP]
+    source_id = (snapshot.get("manifest") or {}).get("cluster_id")
+    may_replace_source = not source_id or source_id == journal.get("replaced_cluster_id")
+    if safety_steps and may_replace_source:
+        return _get_end(safety_steps[-1])
+    return datetime.fromisoformat(journal["started_at"])
+
+
+def _get_end(step: Step) -> datetime:
+    return datetime.fromisoformat(step["started_at"]) + timedelta(seconds=step["seconds"])
+
+
+def _measure_age(moment: datetime, last_write: datetime, steps: list[Step]) -> float | None:
+    """Return the age of the restored data in seconds, or None if it was dated in the future when it was chosen."""
+    if moment <= last_write:
+        return (last_write - moment).total_seconds()
+    # The source has stored more data since the first run began, so its writes did not end then.
+    for step in steps:
+        ended_at = _get_end(step)
+        if step["name"] == CHOICE_STEP and moment <= ended_at:
+            return (ended_at - moment).total_seconds()
+    return None
+
+
+def _describe_rejection(rejection: Mapping[str, Any]) -> dict[str, str]:
+    """Return the address and the problem of a snapshot that was not used."""
+    return {
+        "path": rejection.get("path") or f"{rejection['store']}/{rejection['name']}",
+        "problem": rejection["problem"],
+    }
+
+
+def _list_actions(journal: Mapping[str, Any]) -> list[str]:
+    """Return a message for each part of the recovered cluster that does not work."""
+    node_problems = [f"Found before the restore: {message}" for message in journal.get("node_problems") or []]
+    if journal.get("generate_root_enabled"):
+        node_problems.append("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
+    if tampering := (journal.get("chosen") or {}).get("tampering"):
+        node_problems.append(tampering)
+    if (journal.get("snapshot") or {}).get("escrow"):
+        node_problems.append(
+            "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
+            "KMS, follow the runbook vault-kms-lost.md. Delete the folder downloads beside the record, because the "
+            "shares unseal the snapshot in it."
+        )
+    if (journal.get("snapshot") or {}).get("dropped_leases"):
+        node_problems.append(
+            "When the clients have logged in again, run 'vault write -f auth/token/tidy'. It removes the accessors of "
+            "the tokens that were left out, and revokes their dynamic secrets."
+        )
+    node_problems += journal.get("rebuild", {}).get("actions", ())
+    node_problems += journal.get("rebuild", {}).get("todo", ())
+    if journal.get("has_incomplete_takeover"):
+        node_problems.append("Finish the takeover, as the line about the backups describes.")
+    node_problems += (journal.get("failover") or {}).get("actions", ())
+    return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]

@@ -1,0 +1,98 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""End a run: write its record as JSON, as Markdown and as a page, and its metrics."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from ....base import playbook_lock, textfile
+from ....base.errors import FileError, RecoveryError
+from ....base.files import new_file, write_json
+from ..engine.journal import Journal
+from .builder import RunResult, build_record
+from .diagnosis import explain_failure
+from .html_page import html
+from .record import CANARY_STEP, RECOVERED, RecoveryRecord
+from .summary import markdown, render_metrics, summary_lines
+
+
+def write_record(
+    journal: Journal, run_result: RunResult, now: datetime, logs: Sequence[Mapping[str, Any]] = ()
+) -> dict[str, Any]:
+    """Write the record and its page, and unlock the directory. The journal is kept if the recovery has failed.
+
+    If the page cannot be written, the result has a warning, and the recovery does not fail. For `logs`, see
+    `explain_failure`.
+
+    Raises:
+        FileError: the record cannot be written.
+    """
+    if run_result.problem:
+        problem = explain_failure(run_result.problem, journal.data.get("snapshot"), logs)
+        run_result = replace(run_result, problem=problem)
+    record = build_record(journal, run_result, now)
+    result: dict[str, Any] = {"record": record, "summary": summary_lines(record)}
+    if not journal.writes:
+        return result
+    stem = journal.directory / f"recovery-{now:%Y%m%dT%H%M%SZ}"
+    files = [stem.with_suffix(".json"), stem.with_suffix(".md")]
+    write_json(files[0], record)
+    with new_file(files[1]) as file:
+        file.write(markdown(record).encode(errors="backslashreplace"))
+    page = stem.with_suffix(".html")
+    if warning := _write_page(page, record):
+        result["warnings"] = [warning]
+    else:
+        files.append(page)
+    if run_result.status == RECOVERED:
+        journal.close()
+    playbook_lock.release(journal.directory, playbook_lock.current_holder(), "recovery")
+    return {**result, "record_files": [str(path) for path in files]}
+
+
+def require_canary_step(journal: Journal) -> None:
+    """Raise RecoveryError unless this run read the canaries and holds the lock.
+
+    Tags and --start-at-task can skip any step. Such a run could report success without recovering anything.
+    """
+    step_names = [step["name"] for step in journal.data["steps"] if step["run"] == journal.data["runs"]]
+    if CANARY_STEP in step_names and playbook_lock.is_held(
+        journal.directory, playbook_lock.current_holder(), "recovery"
+    ):
+        return
+    raise RecoveryError(
+        "Cannot finish the recovery: this run did not read the canaries, because steps were skipped (--tags, "
+        "--skip-tags, --start-at-task). The record and the journal are unchanged. Run the playbook again without "
+        "these options: it continues from the last step in the journal."
+    )
+
+
+def _write_page(page: Path, record: RecoveryRecord) -> str | None:
+    """Write the record as an HTML page. Returns the reason if it fails, otherwise None."""
+    try:
+        text = html(record, str(page.parent))
+        with new_file(page) as file:
+            file.write(text.encode())
+    except Exception as error:  # noqa: BLE001  Even a full disk must not fail a successful recovery.
+        return (
+            f"Cannot write the HTML recovery report {page}: {type(error).__name__}: {error} The recovery and its "
+            "record, the JSON file with the same name, are not affected."
+        )
+    return None
+
+
+def write_metrics(path: str | None, result: dict[str, Any], now: datetime) -> dict[str, Any]:
+    """Write the metrics of the record in a result of `write_record`. Return the result, with any warning."""
+    try:
+        if path:
+            textfile.write(path, render_metrics(result["record"], now.timestamp()))
+    except FileError as error:
+        # The record is already written, and a missing annotation must not fail a recovery.
+        return {**result, "warnings": [*result.get("warnings", []), str(error)]}
+    return result

@@ -1,0 +1,98 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Show what the choice passes over, and let the operator choose a newer state that lacks deleted data."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from ....base.errors import RecoveryError, SnapshotError
+from ....base.times import format_time, parse_time
+from ...catalog import passed_over
+from ...catalog.choice import Reason
+from ...snapshot.chosen import ChosenSnapshot, PassedOver, get_moment
+from ..common.newer_command import spell_request
+from ..engine.context import Context
+from ..engine.run import Question
+from ..engine.settings import Settings
+from ..engine.step import Interview
+from ..report.summary import duration
+
+_STATE, _NEWER, _OLDER = "state", "newer", "older"
+
+
+def show(context: Context, *, has_two_states: bool) -> None:
+    """Show both states if the operator has a choice, and everything else that the chosen one lacks."""
+    chosen = context.state["chosen"]
+    offered = passed_over.list_offered(chosen) if has_two_states else []
+    compared = [one["reason"] for one in offered]
+    others = [one for one in passed_over.list_left_behind(chosen) if one["reason"] not in compared]
+    for line in passed_over.describe(others):
+        context.warn(line)
+    if offered:
+        context.say([*_compare(chosen, offered[0]), *_advise(context.settings, offered[0])])
+
+
+def _compare(chosen: ChosenSnapshot, newer: PassedOver) -> list[str]:
+    older_until, newer_until = parse_time(get_moment(chosen)), parse_time(newer["until"])
+    older_name = f"{chosen['name']} and its archived log" if "replay" in chosen else chosen["name"]
+    newer_name = "the archived log" if newer["is_log"] else newer["name"]
+    gap = duration(max(newer_until - older_until, 1))
+    return [
+        f"THE STORE HAS TWO STATES. Only you know which one is right. The newer one is in {newer['store']}.",
+        f"  {_NEWER}: writes until {format_time(newer_until)}, from {newer_name}",
+        f"         Why it is not the default: {newer['detail'].rstrip('.')}.",
+        f"  {_OLDER}: writes until {format_time(older_until)}, from {older_name}",
+        f"         It lacks every write of the next {gap}.",
+    ]
+
+
+def _advise(settings: Settings, newer: PassedOver) -> list[str]:
+    default = "On a terminal, a recovery asks for the state. Without one, it restores the older state"
+    request = spell_request(settings, newer)
+    if request == settings.snapshot:
+        return [f"{default}."]
+    return [f"{default}, unless you add:", f"  -e vault_recovery_snapshot={request}"]
+
+
+def _list_questions(context: Context) -> list[Question]:
+    is_unattended = context.run.check_mode or context.settings.drill or context.settings.failover_confirm
+    text = f"Type {_NEWER} or {_OLDER} to choose the state"
+    return [] if is_unattended else [Question(name=_STATE, text=text, is_secret=False, choices=[_NEWER, _OLDER])]
+
+
+def apply_answer(choose: Callable[[Context], None], context: Context) -> None:
+    """Repeat the step `choose` for the newer state, if the operator wants it. Raises RecoveryError if it is damaged."""
+    if context.settings.typed.get(_STATE) != _NEWER:
+        return
+    older, problems = context.state["chosen"], []
+    requests = dict.fromkeys(one["request"] for one in passed_over.list_offered(older))
+    for request in list(requests)[: max(context.settings.snapshot_candidates, 1)]:
+        context.state["chosen"] = older
+        context.state["picked"] = {older["request"]: request}
+        try:
+            choose(context)
+        except SnapshotError as error:
+            problems.append(context.hide(error))
+        else:
+            # A failed replay falls back to its snapshot, which must not undo the operator's decision.
+            if not passed_over.list_offered(context.state["chosen"]) and _is_newer(context.state["chosen"], older):
+                return
+            problems.append(f"The archived log cannot be replayed until {request}.")
+        for state in older["passed_over"]:
+            if state["request"] == request:
+                state.update({"reason": Reason.DAMAGED.value, "detail": problems[-1], "request": ""})
+    context.save({"picked": {}, "chosen": older})
+    raise RecoveryError(
+        f"Cannot restore the newer state. {' '.join(problems)} No data was changed. Run the playbook again, and "
+        f"type {_OLDER}, or request another snapshot by name."
+    )
+
+
+def _is_newer(chosen: ChosenSnapshot, older: ChosenSnapshot) -> bool:
+    has_other_content = chosen.get("sha256") != older.get("sha256")
+    return has_other_content and parse_time(get_moment(chosen)) >= parse_time(get_moment(older))
+
+
+QUESTION = Interview(_list_questions)

@@ -1,0 +1,437 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The steps before a node is changed: choose the snapshot, lock the cluster, plan, and check the risks."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Iterable, Sequence
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from typing import Any, cast
+
+from ....base.errors import CustodesError, RecoveryError, SnapshotError
+from ....base.redaction import hide_url
+from ....base.times import format_utc
+from ....report.model import Fact
+from ....vault_api.login import generate_root
+from ....vault_api.nodes.addresses import spelled_as
+from ....vault_api.nodes.cluster import read_cluster
+from ....vault_api.products import common_product
+from ....vault_api.route import open_socket
+from ...catalog import passed_over
+from ...catalog.copies import Copy
+from ...catalog.evidence import read_trials, summarize_found
+from ...catalog.fetch import FetchResult
+from ...catalog.proven import judge
+from ...node.origin_query import query_nodes
+from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.manifest import Manifest, known_dependencies
+from ...snapshot.passport import describe_rotation, get_passport
+from ...stores.prefixes import describe_stray_character
+from ..common import lock_steps, one_plan
+from ..common.address_check import check_addresses
+from ..engine.context import Context
+from ..engine.operations import get_host, on_nodes, read_ca
+from ..engine.pod_locks import check_pods
+from ..engine.run import Operation, Question
+from ..engine.settings import LEASES, TARGET_TOKEN
+from ..report.record import CHOICE_STEP
+from ..report.summary import CAUTION
+from . import newer_state, plan_summary
+from .host_steps import refuse_without_restart
+from .identity import identify
+from .nodes import needs_restart, stopped_nodes
+from .observation import plan_recovery
+from .origin import check_origin
+from .plan import NOTHING, REPLACE, VERIFY
+from .pod_steps import check_absent, find_absent
+from .progress import RestorePlan, RestoreRun
+from .requirements import SPACE_CHECK, find_missing_stanzas
+from .risks import UNCHECKED_SHARES, Risk, assess, summarize
+from .snapshot_choice import describe_found, find_snapshot, forget_unused_pick, is_decided
+
+_QUERY_SECONDS = 3.0
+
+
+def choose(context: Context) -> None:
+    """Download and verify the snapshot, and find the addresses at which its cluster may still run."""
+    settings = context.settings
+    _warn_about_prefixes(context)
+    progress = context.journal.get(RestoreRun)
+    if not progress.asks_for_state:
+        forget_unused_pick(context)
+    try:
+        found = find_snapshot(context)
+    except SnapshotError as error:
+        # The record of the failure lists what was skipped.
+        context.state["chosen"] = cast("ChosenSnapshot", context.clean(dict(error.skipped)))
+        raise
+    for warning in passed_over.omit_described(found.warnings, found.to_dict()):
+        context.warn(warning)
+    if found.tampering:
+        context.warn(found.tampering)
+    _report_evidence(context, found)
+    chosen = context.clean(describe_found(context, found))
+    manifest = chosen.get("manifest") or Manifest()
+    progress.origin_urls = _list_origin_urls(context, manifest.get("node") or "")
+    progress.lacks_login = _lacks_login(context)
+    progress.lacks_target_token = _lacks_target_token(context)
+    context.record(
+        CHOICE_STEP,
+        {"chosen": chosen, "dynamic_canaries": settings.dynamic_canaries, "product": _read_product(context)},
+        snapshot=chosen["path"],
+        raft_index=chosen.get("index", manifest.get("index", "unknown")),
+        skipped_snapshots=[one["name"] for one in chosen["rejected"]],
+    )
+    context.use_manifest()
+    has_two_states = bool(passed_over.list_offered(chosen)) and not is_decided(context)
+    progress.asks_for_state |= has_two_states
+    newer_state.show(context, has_two_states=has_two_states)
+
+
+def _report_evidence(context: Context, found: FetchResult) -> None:
+    """The evidence never stops a recovery, because a test can fail for a fault of its own host."""
+    store, snapshot = found.copy.store, summarize_found(found)
+    copies = [Copy(store, entry) for entry in found.copy.listing]
+    trials = [] if found.tampering else read_trials(store, copies)
+    standing = judge(trials, snapshot, time.time())
+    progress = context.journal.get(RestoreRun)
+    progress.proof = ""
+    if standing.proof:
+        progress.proof = f"a snapshot with the same keys was restored at {format_utc(standing.proven_at)}"
+    elif failure := standing.describe_failure():
+        context.warn(f"This snapshot is not proven. {failure}")
+    if rotation := describe_rotation(get_passport(found.to_dict())):
+        context.warn(rotation)
+
+
+def _warn_about_prefixes(context: Context) -> None:
+    for number, store in enumerate(context.settings.stores):
+        variable = "vault_recovery_other_stores" if number else "vault_recovery_store"
+        if warning := describe_stray_character(store, variable):
+            context.warn(warning)
+
+
+def _list_origin_urls(context: Context, manifest_node: str) -> list[str]:
+    """Return the addresses of the manifest and of the inventory, without the nodes that are recovered."""
+    urls = [host.url for host in context.settings.production if host.url]
+    # The manifest is untrusted, so only the scheme, the host and the port of its address are used.
+    source = re.match(r"(?i)(https?://)(?:[^/]*@)?((?:\[[0-9a-f:.]+\]|[\w.-]+)(?::[0-9]+)?)", manifest_node)
+    if source and manifest_node.rstrip("/") not in context.nodes:
+        urls.insert(0, "".join(source.groups()))
+    urls = spelled_as(urls, context.nodes)
+    return [url for url in dict.fromkeys(urls) if url not in context.nodes]
+
+
+def _read_product(context: Context) -> str | None:
+    """Return the product of the nodes, which determines the default unit and data directory of the hosts."""
+    with suppress(CustodesError):
+        if up := [url for url, node in context.observe().items() if node.up]:
+            return common_product(node.product for node in read_cluster(context.pollers(up[:1])).nodes)
+    return context.state.get("product")
+
+
+def _lacks_login(context: Context) -> bool:
+    """Return whether the plan would fail because nothing can log in. If no node responds, the plan reports that."""
+    settings = context.settings
+    if settings.login or settings.drill:
+        return False
+    with suppress(CustodesError):
+        (first,) = context.pollers(context.nodes[:1])
+        node = read_cluster([first]).nodes[0]
+        is_allowed = generate_root.is_allowed(first) if node.http_status == 200 else None
+        return bool(generate_root.refusal_reason([node.to_dict()], is_allowed, settings.generate_root_enabled))
+    return False
+
+
+def _lacks_target_token(context: Context) -> bool:
+    """Return whether the operator has confirmed to replace a cluster that the key shares give no access to."""
+    settings, state = context.settings, context.state
+    has_own_cluster = state.get("temporary_cluster_id") or state.get("restore") == "done"
+    if not settings.confirm or settings.target_token or settings.drill or settings.failover_to or has_own_cluster:
+        return False
+    with suppress(CustodesError):
+        active = [node.url for node in read_cluster(context.pollers(context.nodes)).nodes if node.http_status == 200]
+        return any(generate_root.is_allowed(leader) is False for leader in context.pollers(active))
+    return False
+
+
+def ask_target_token(_context: Context) -> list[Question]:
+    """Return the question for vault_recovery_target_token."""
+    text = "Enter a token of the cluster to replace, which may take a snapshot and force a restore"
+    return [Question(name=TARGET_TOKEN, text=text, is_secret=True, choices=[])]
+
+
+def lock(context: Context) -> None:
+    """Fail if another controller is recovering this cluster. Lock the pods and the store."""
+    locks_store = context.journal.get(RestoreRun).locks_store
+    lock_steps.lock(context, context.settings.store if locks_store else {})
+
+
+def preview(context: Context) -> None:
+    """Show the plan before questions on which it depends. It assumes good answers, so only `plan` refuses."""
+    progress = context.journal.get(RestoreRun)
+    progress.was_previewed = True
+    _note_absent_nodes(context)
+    chosen = context.state["chosen"].copy()
+    if progress.has_escrow:
+        chosen["passport"] = {**get_passport(chosen), "seal_type": "shamir", "key_id": ""}
+    try:
+        result = _make_plan(context, chosen, is_preview=True)
+    except RecoveryError as error:
+        # Only the answers may identify the cluster that an earlier run has restored.
+        is_resumed = context.journal.may_have_changed_nodes()
+        finding = "An earlier run has changed the nodes." if is_resumed else " ".join(context.hide(error).split())
+        _show_plan(context, [Fact(CAUTION, f"{finding} The playbook checks the nodes again after the questions.")])
+        return
+    if result["action"] == NOTHING:
+        context.run.action = NOTHING
+        return
+    if not context.run.locks:
+        # Pods report their free space with their lock.
+        result["checks"] = [check for check in result["checks"] if check["name"] != SPACE_CHECK]
+    _show_plan(context, plan_summary.iter_nodes(context, result))
+    risks = _assess(context, chosen, _list_node_checks(context), result["action"])
+    show_risks(context, [risk for risk in risks if risk.kind != UNCHECKED_SHARES.kind])
+
+
+def _show_plan(context: Context, facts: Iterable[Fact]) -> None:
+    if context.journal.get(RestoreRun).shows_plan:
+        target = plan_summary.count_nodes(context, "pod" if context.run.kubernetes else "running node")
+        one_plan.show(context, plan_summary.name_recovery(context, target), [*plan_summary.iter_data(context), *facts])
+
+
+def _note_absent_nodes(context: Context) -> None:
+    context.save({"stopped": stopped_nodes(context.state, context.observe())})
+    if context.run.kubernetes:
+        context.save({"absent_pods": find_absent(context)})
+
+
+def plan(context: Context) -> None:
+    """Check every node, and show the plan."""
+    run = context.run
+    progress = context.journal.get(RestoreRun)
+    _note_absent_nodes(context)
+    _check_transit(context)
+    check_addresses(context, context.running)
+    _identify(context)
+    result = context.clean(_make_plan(context, context.state["chosen"]))
+    run.action = result["action"]
+    run.seal_type = result["seal_type"]
+    run.key_threshold = result["key_threshold"]
+    progress.plan = RestorePlan(result["cluster_id"], result["leader"], result["standby_reads"], result["set_aside"])
+    check_absent(context)
+    if run.action == NOTHING:
+        context.say(result["summary"])
+    else:
+        details = one_plan.label(one_plan.DETAIL, result["summary"])
+        _show_plan(context, [*plan_summary.iter_nodes(context, result), *details])
+    if run.action not in (VERIFY, NOTHING):
+        _check_restart(context)
+    context.record(
+        "Preflight",
+        {"checks": result["checks"], "product": result["product"], "server_versions": result["versions"]},
+        action=run.action,
+    )
+
+
+def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = False) -> dict[str, Any]:
+    settings, run, state = context.settings, context.run, context.state
+    progress = context.journal.get(RestoreRun)
+    reports = [{"item": host, **report} for host, report in progress.reports.items()]
+    responses = _ask_origin(context, reports)
+    free_bytes = {lock["item"]: lock["free_bytes"] for lock in run.locks if lock.get("free_bytes", -1) >= 0}
+    with_directory = {url for url, host in run.hosts.items() if progress.reports[host]["data_directory"]}
+    return plan_recovery(
+        [context.client(url) for url in context.running],
+        context.directory,
+        context.journal,
+        chosen,
+        settings.confirm,
+        free_bytes,
+        settle_timeout=30.0,
+        writes=not (run.check_mode or is_preview),
+        origin=check_origin(responses, progress.origin_urls, _get_origin_id(context), settings.origin_isolated),
+        login_options=settings.login,
+        login_method=settings.auth.get("auth_method") or "token",
+        verify_with_key_shares=not (settings.login or is_preview),
+        replace_with_key_shares=not (settings.target_token or is_preview),
+        generate_root_enabled=settings.generate_root_enabled,
+        allow_other_product=settings.allow_other_product,
+        stopped=state["stopped"],
+        is_in_pods=bool(context.run.kubernetes),
+        absent_pods=state.get("absent_pods", []),
+        controls=progress.controls,
+        movable=with_directory if progress.controls else set(),
+    )
+
+
+def _check_restart(context: Context) -> None:
+    """Fail if the plan needs a restart, and the stop command of an inventory host cannot work."""
+    reports = context.journal.get(RestoreRun).reports
+    problems = [f"{host}: {report['stop_problem']}" for host, report in reports.items() if report["stop_problem"]]
+    are_all_hosts = len(reports) == len(context.nodes)
+    if problems and are_all_hosts and needs_restart(context.journal):
+        raise refuse_without_restart(" ".join(problems))
+
+
+def _get_origin_id(context: Context) -> str | None:
+    return _get_manifest(context).get("cluster_id")
+
+
+def _ask_origin(context: Context, reports: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return the responses that the hosts got. They may reach the source cluster even if the controller does not."""
+    if answered := [report for report in reports if report.get("origin_responses") is not None]:
+        return [{**one, "from": report["item"]} for report in answered for one in report["origin_responses"]]
+    responses = query_nodes(context.journal.get(RestoreRun).origin_urls, read_ca(context), _QUERY_SECONDS)
+    return [{**response, "from": "the controller"} for response in responses]
+
+
+def _check_transit(context: Context) -> None:
+    url, names = context.settings.transit_url, context.run.hosts.values()
+    if url is None:
+        url = next((host.transit_url for host in context.settings.hosts if host.name in names and host.transit_url), "")
+    # Only an unsealed node reports its cluster ID.
+    if url and not (response := query_nodes([url], read_ca(context), _QUERY_SECONDS, open_socket)[0])["cluster_id"]:
+        raise RecoveryError(
+            f"Cannot recover this cluster yet: its seal needs the transit cluster at {hide_url(url)} "
+            f"({response['problem'] or 'it is sealed or not initialized'}). Nothing was changed. Recover or unseal the "
+            "transit cluster first. Then start these nodes, and run the playbook again. If the nodes can reach the "
+            "transit cluster but this controller cannot, set vault_recovery_transit_url to an empty string."
+        )
+
+
+def _identify(context: Context) -> None:
+    """Recognize the restored cluster if neither a manifest nor the journal has its ID."""
+    state, settings = context.state, context.settings
+    is_same = (state.get("snapshot") or ChosenSnapshot()).get("sha256") == state["chosen"].get("sha256")
+    is_unknown = not _get_origin_id(context) and not state.get("restored_cluster_id")
+    can_log_in = (settings.login or settings.shares) and not context.run.check_mode
+    if state.get("restore") and is_same and is_unknown and can_log_in:
+        # If this fails, the cluster stays unknown, and the plan refuses it.
+        with suppress(CustodesError), ExitStack() as stack:
+            login = None
+            if not settings.login:
+                login = {"token": stack.enter_context(context.root_token(settings.shares, False))}
+            if cluster_id := identify(stack.enter_context(context.session(login)), Path(state["chosen"]["path"])):
+                context.record("Identify the restored cluster", {"restored_cluster_id": cluster_id})
+
+
+def request_origin(context: Context) -> list[Operation]:
+    """Ask the hosts to query the source cluster again."""
+    urls, ca_certificates = context.journal.get(RestoreRun).origin_urls, read_ca(context)
+    return on_nodes(context, context.run.hosts, "query", urls=urls, ca_certificates=ca_certificates)
+
+
+def note_origin(context: Context) -> None:
+    """Fail if the source cluster responds again. A cluster that is restored from its own snapshot may respond."""
+    origin_id = _get_origin_id(context)
+    if context.settings.origin_isolated or origin_id in (None, "", context.journal.get(RestoreRun).plan.cluster_id):
+        return
+    reports = [{"item": get_host(one), "origin_responses": one.get("responses")} for one in context.answers]
+    if live := sorted({one["url"] for one in _ask_origin(context, reports) if one["cluster_id"] == origin_id}):
+        raise RecoveryError(
+            f"Cannot restore: the source cluster, which the snapshot was taken from, responds again at "
+            f"{', '.join(live)}. Nothing was restored. If that cluster works, it needs no recovery. To restore a copy, "
+            "isolate the new nodes from it and set vault_recovery_origin_isolated to true."
+        )
+
+
+def check_risks(context: Context) -> None:
+    """Fail if the key shares are too few, or if the snapshot has a risk that the operator has not accepted.
+
+    If the leases are the only such risk, the next step asks the operator.
+    """
+    count_key_shares(context)
+    judge_risks(context, _find_risks(context))
+
+
+def check_risks_without_shares(context: Context) -> None:
+    """Complete the plan with the risks, or fail, before the key holders enter their shares."""
+    judge_risks(context, [risk for risk in _find_risks(context) if risk != UNCHECKED_SHARES])
+
+
+def _find_risks(context: Context) -> list[Risk]:
+    checks = _list_node_checks(context)
+    if context.run.action != VERIFY and not context.settings.allow_audit_removal:
+        _check_audit_stanzas(context, checks)
+    return _assess(context, context.state["chosen"], checks, context.run.action)
+
+
+def _assess(context: Context, chosen: ChosenSnapshot, checks: list[dict[str, Any]], action: str | None) -> list[Risk]:
+    clients = [context.client(url) for url in context.running]
+    return assess(chosen, clients, checks, context.settings.shares, restored=action == VERIFY)
+
+
+def show_risks(context: Context, risks: Iterable[Risk]) -> None:
+    """Add the risks to the plan."""
+    one_plan.add(context, [Fact(CAUTION, risk.message) for risk in risks])
+
+
+def judge_risks(context: Context, risks: Sequence[Risk]) -> None:
+    """Show and keep the risks. Raises RecoveryError for one that the operator must accept with a variable."""
+    settings = context.settings
+    summary = context.clean(summarize(risks, settings.accepted_risks))
+    stopping = [risk for risk in risks if risk.stops and risk.kind not in settings.accepted_risks]
+    show_risks(context, [risk for risk in risks if risk not in stopping])
+    if [risk.kind for risk in stopping] == ["leases"] and not context.run.check_mode:
+        show_risks(context, stopping)
+        context.journal.get(RestoreRun).lease_refusal = summary["problem"]
+    elif summary["problem"]:
+        raise RecoveryError(summary["problem"])
+    remaining = context.clean([risk.message for risk in risks if risk.remains])
+    context.save({"risks": summary["risks"], "node_problems": remaining})
+
+
+def check_lease_answer(context: Context) -> None:
+    """Fail unless the operator has accepted the revocations. Without a terminal, the answer is empty."""
+    answer = context.settings.typed.get(LEASES) or ""
+    if answer.strip().lower() != "yes":
+        raise RecoveryError(context.journal.get(RestoreRun).lease_refusal)
+
+
+def count_key_shares(context: Context) -> None:
+    """Raise RecoveryError if the key shares are invalid or too few."""
+    settings, run = context.settings, context.run
+    if run.key_threshold:
+        settings.check_shares()
+    if run.action == REPLACE and not settings.target_token:
+        settings.check_shares(of_target=True)
+    count = len(settings.shares)
+    was_not_asked = run.check_mode and not count
+    # With too few key shares, the temporary cluster would get a lower threshold, and keep it until a restart.
+    if count < run.key_threshold and not was_not_asked:
+        alternative = "" if run.is_shamir else " If you set vault_recovery_auth, you need no key shares."
+        raise RecoveryError(
+            f"Cannot recover with {count} distinct key share{'s' * (count != 1)}: the snapshot needs at least "
+            f"{run.key_threshold}. Run the playbook again and enter enough key shares, or set "
+            f"vault_key_shares.{alternative}"
+        )
+
+
+def _get_manifest(context: Context) -> Manifest:
+    return context.state["chosen"].get("manifest") or Manifest()
+
+
+def _list_node_checks(context: Context) -> list[dict[str, Any]]:
+    """Return what each running node has of the snapshot's dependencies. The run that stopped a node has checked it."""
+    if context.run.kubernetes:
+        absent = [context.statefulset.find_pod(url) for url in context.state.get("absent_pods", ())]
+        checks = check_pods(context.statefulset, known_dependencies(_get_manifest(context)))
+        return [check for check in checks if check["item"] not in absent]
+    reports = context.journal.get(RestoreRun).reports
+    hosts = [context.run.hosts[url] for url in context.running if url in context.run.hosts]
+    return [{"item": host, **(reports[host]["server"] or {"msg": reports[host]["error"]})} for host in hosts]
+
+
+def _check_audit_stanzas(context: Context, checks: list[dict[str, Any]]) -> None:
+    if missing := find_missing_stanzas(checks, _get_manifest(context).get("audit_stanzas")):
+        raise RecoveryError(
+            f"Cannot restore: the nodes have different audit stanzas. {' '.join(missing)} As the leader, OpenBao "
+            "removes any audit device that has no stanza. Copy the source cluster's audit stanzas to every node, and "
+            "restart OpenBao. To restore anyway, set vault_recovery_allow_audit_removal to true."
+        )

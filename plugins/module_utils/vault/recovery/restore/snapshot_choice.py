@@ -1,0 +1,207 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the state that the settings ask for: a snapshot in the stores or at a path, and its archived Raft log."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime, timezone
+from pathlib import Path
+
+from ....base.errors import ConfigError, FileError, RecoveryError
+from ....base.files import explain
+from ....base.module_options import empty_options
+from ....base.paths import make_directory
+from ....vault_api.nodes.cluster import read_cluster
+from ...catalog import passed_over
+from ...catalog.choice import BY_REQUEST, NEEDS_DECISION, Reason, State
+from ...catalog.clusters import is_same_line
+from ...catalog.escrows import list_escrows, locate_escrow
+from ...catalog.fetch import FetchResult, fetch, find
+from ...catalog.request import Kind, Request
+from ...catalog.retrieval import choose_in_stores, require_one_cluster
+from ...catalog.roll_forward import ACCEPT_VARIABLE, Goal, roll_forward
+from ...snapshot.chosen import ChosenSnapshot
+from ...snapshot.passport import get_passport
+from ...stores import STORES_SPEC, open_store
+from ...stores.base import Store
+from ..engine.context import Context
+from .escrow_choice import Opens
+
+
+def find_snapshot(context: Context) -> FetchResult:
+    """Return the snapshot that the settings select. A download is repeated only if its file has changed."""
+    first = _get_first_choice(context)
+    picked = _get_picked(context)
+    if context.settings.from_store or picked:
+        request = Request.named(first["name"]) if first else picked or context.settings.request
+        found = _fetch(context, request, first)
+    else:
+        found = _find(context, first)
+    if first:
+        found.rejected, found.log_notes = first["rejected"], first.get("log_notes", [])
+        found.timeline = [*passed_over.read(first), found.state]
+    elif picked:
+        _keep_obstacles(context.state["chosen"], found)
+    elif context.settings.from_store and get_passport(found.to_dict())["seal_type"] not in ("", "shamir"):
+        _pass_over_escrows(context, found)
+    return found
+
+
+def _keep_obstacles(earlier: ChosenSnapshot, found: FetchResult) -> None:
+    """The operator who has chosen the newer state has not excluded the unusable ones after it."""
+    own = found.choice.passed_over
+    known = {(state.store, state.reason) for state in own}
+    unusable = [state for state in passed_over.read(earlier) if state.reason not in (*BY_REQUEST, *NEEDS_DECISION)]
+    later = [state for state in unusable if not state.time or state.time > found.state.time]
+    if kept := [state for state in later if (state.store, state.reason) not in known]:
+        found.timeline = [*kept, *(state for state in own if state.reason not in BY_REQUEST), found.state]
+
+
+def _pass_over_escrows(context: Context, found: FetchResult) -> None:
+    """An escrow snapshot can be made from a file that no store has."""
+    unreachable = [one["store"] for one in found.unreachable]
+    reachable = [options for options in context.settings.stores if open_store(options).label not in unreachable]
+    for options in reachable:
+        with suppress(FileError):
+            for escrow in list_escrows(open_store(locate_escrow(options)), datetime.now(timezone.utc))[:1]:
+                entry = escrow.copy.entry
+                if entry.taken_at > found.moment and is_same_line(found.manifest or {}, escrow.manifest):
+                    state = State(entry.name, escrow.copy.store.label, entry.taken_at.timestamp())
+                    found.pass_over(
+                        state.reject(Reason.OTHER_SEAL, "it is an escrow snapshot, for nodes without a seal")
+                    )
+
+
+def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
+    """Return the description for the journal. An archive grows, so a later run needs the request to recognize it."""
+    chosen = found.to_dict()
+    # The restored cluster may store a newer snapshot, which has no leases to drop.
+    may_lose_flood = context.settings.drop_leases and context.settings.request.kind is not Kind.FILE
+    has_two_states = passed_over.list_offered(chosen) or _get_picked(context)
+    if found.replay or found.log_notes or may_lose_flood or has_two_states:
+        chosen["request"] = context.settings.snapshot
+    return chosen
+
+
+def _get_picked(context: Context) -> Request | None:
+    """Return the request that the operator has chosen in place of the one in the settings."""
+    text = context.state.get("picked", {}).get(context.settings.snapshot)
+    return Request.parse(text) if text else None
+
+
+def is_decided(context: Context) -> bool:
+    """Return whether the operator has chosen a state, or the nodes already have one from this recovery."""
+    return bool(_get_picked(context) or _get_first_choice(context))
+
+
+def forget_unused_pick(context: Context) -> None:
+    """Let the operator choose again if no node has anything from the earlier run."""
+    if not context.state.get("picked"):
+        return
+    has_lost_restore = context.state.get("snapshot") and starts_over(context)
+    if has_lost_restore or not context.journal.may_have_changed_nodes():
+        context.state["picked"] = {}
+
+
+def _get_first_choice(context: Context) -> ChosenSnapshot:
+    """Return the choice that an earlier run has sent to the nodes, if this run continues it."""
+    settings, sent = context.settings, context.state.get("snapshot") or ChosenSnapshot()
+    if "request" not in sent or settings.snapshot not in (sent["request"], context.state.get("taken_over_from")):
+        return {}
+    wants_more = settings.accept_unauthenticated_log and any(ACCEPT_VARIABLE in x for x in sent.get("log_notes", ()))
+    return {} if wants_more or starts_over(context) else sent
+
+
+def starts_over(context: Context) -> bool:
+    """Return whether the nodes have lost that restore. An interrupted restart also leaves them all unreachable."""
+    nodes = read_cluster(context.pollers(context.nodes)).nodes
+    if any(node.initialized for node in nodes):
+        return False
+    return all(node.reachable for node in nodes) or "woken_at" in context.journal.data
+
+
+def make_downloads(context: Context) -> Path:
+    """Return the directory for the snapshots from a store. Check mode does not create it."""
+    # The store determines the file names. In their own directory, they cannot replace a safety snapshot or a record.
+    downloads = context.directory / "downloads"
+    try:
+        if not context.run.check_mode:
+            make_directory(downloads)
+    except OSError as error:
+        raise FileError(f"Cannot create {downloads}: {explain(error)}.") from error
+    return downloads
+
+
+def _fetch(context: Context, request: Request, first: ChosenSnapshot) -> FetchResult:
+    settings, check_mode = context.settings, context.run.check_mode
+    if settings.from_store and (empty := empty_options(STORES_SPEC, {"stores": settings.stores})):
+        raise ConfigError(f"{empty} The first store is vault_recovery_store.")
+    downloads = make_downloads(context)
+    stores, now = open_stores(context), datetime.now(timezone.utc)
+    candidates = settings.snapshot_candidates
+
+    def fetch_from(sources: Sequence[Store]) -> FetchResult:
+        return fetch(sources, request, downloads, candidates, now, check_mode, settings.seal or None)
+
+    return roll_forward(choose_in_stores(stores, candidates, fetch_from), stores, _make_goal(context, first))
+
+
+def _find(context: Context, first: ChosenSnapshot) -> FetchResult:
+    settings = context.settings
+    path, candidates = Path(settings.snapshot), settings.snapshot_candidates
+    found = find(path / first.get("name", ""), candidates, datetime.now(timezone.utc), settings.seal or None)
+    require_one_cluster(found, candidates)
+    _refuse_unchecked_replay(context, found)
+    if settings.request.kind is Kind.FILE:
+        return found
+    return roll_forward(found, [_open_directory(context)], _make_goal(context, first))
+
+
+def _open_directory(context: Context) -> Store:
+    """The directory may be a copy of a store, such as one on the nodes."""
+    settings = context.settings
+    log_key = next(filter(None, (store.get("log_key") for store in settings.stores)), None)
+    return open_store({"type": "filesystem", "path": str(Path(settings.snapshot).absolute()), "log_key": log_key})
+
+
+def replay_while_opened(context: Context, found: FetchResult, request: Request, opens: Opens) -> FetchResult:
+    """Return this very snapshot with its log, up to the requested time or to a root key that the operator lacks."""
+    alone = replace(found, request=request, timeline=[found.state], alternatives=[], rejected=[], rejected_copies=[])
+    return roll_forward(alone, open_stores(context), replace(_make_goal(context, {}), opens=opens))
+
+
+def repeat_replay(context: Context, found: FetchResult, directory: Path) -> FetchResult:
+    """Return the chosen snapshot with as much log as was chosen. Even check mode writes it to the directory."""
+    chosen = context.state["chosen"]
+    goal = replace(_make_goal(context, chosen), directory=directory, check=False)
+    return roll_forward(found, open_stores(context), goal)
+
+
+def open_stores(context: Context) -> list[Store]:
+    """Return the stores, or the directory that takes their place."""
+    if context.settings.request.kind is Kind.DIRECTORY:
+        return [_open_directory(context)]
+    return [open_store(store) for store in context.settings.stores]
+
+
+def _make_goal(context: Context, first: ChosenSnapshot) -> Goal:
+    return Goal(
+        directory=context.directory / "downloads",
+        check=context.run.check_mode,
+        accepts_unauthenticated=context.settings.accept_unauthenticated_log,
+        repeats=first.get("replay"),
+    )
+
+
+def _refuse_unchecked_replay(context: Context, found: FetchResult) -> None:
+    is_replayed = bool((found.manifest or {}).get("replayed_to"))
+    has_auto_unseal = get_passport(found.to_dict())["seal_type"] != "shamir"
+    if is_replayed and has_auto_unseal and not context.settings.accept_unauthenticated_log:
+        raise RecoveryError(
+            f"Cannot restore {found.path}: it includes a replayed log, so the seal cannot check it. Nothing was "
+            f"changed. Recover from its store instead. If you trust the file, set {ACCEPT_VARIABLE} to true."
+        )

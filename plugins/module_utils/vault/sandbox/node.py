@@ -1,0 +1,481 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""An ephemeral node. Restore a snapshot on an isolated one, unseal it, hand out a client, and destroy it all.
+
+Like its origin, a restored copy revokes expired leases and writes to its audit devices. Vault has no option to turn
+that off, so the copy runs in a sandbox that lets it reach only its KMS.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import signal
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from datetime import datetime, timezone
+from functools import partial
+from pathlib import Path
+from typing import Any, NamedTuple, Optional, Union
+
+from ...base.errors import (
+    Code,
+    ContentError,
+    CustodesError,
+    NodeStartError,
+    RestoredNodeError,
+    VaultApiError,
+    VaultAuthError,
+    VaultError,
+)
+from ...base.files import explain
+from ...base.paths import open_file, open_for_reading, remove_file
+from ...base.programs import find_installed
+from ...vault_api.client import VaultClient
+from ...vault_api.configuration import Configuration
+from ...vault_api.connection import Connection
+from ...vault_api.login import auth
+from ...vault_api.login.generate_root import generate_root
+from ...vault_api.login.key_shares import check_key_shares
+from ...vault_api.nodes import operator
+from ...vault_api.nodes.health import NodeHealth, read_health
+from ...vault_api.products import OPENBAO
+from ...vault_api.seal import Seal
+from ...vault_api.server_log import hide_in_server_error
+from ..backup.download import SNAPSHOT_API
+from ..catalog.choice import CANDIDATES
+from ..catalog.fetch import FetchResult, fetch
+from ..catalog.request import Request
+from ..catalog.retrieval import choose_in_stores
+from ..catalog.roll_forward import Goal, roll_forward
+from ..snapshot.archive import SnapshotInfo
+from ..snapshot.chosen import Replay
+from ..snapshot.manifest import Manifest, known_dependencies, known_product
+from ..snapshot.passport import Passport
+from ..stores.base import Store
+from .audit_targets import find_failed_targets
+from .bubblewrap import NoSandbox, Sandbox, list_needed_paths
+from .node_options import SEAL_TYPES, NodeOptions
+from .workspace import check_resources
+
+CLIENT_ADDRESS = "192.0.2.1"
+"""The address from which the node sees all requests. No real client has it (RFC 5737), so a login that is bound to
+this address works on a restored node, but not on the origin."""
+STOP_GRACE_SECONDS = 30.0
+"""Seconds to wait for Vault to stop after SIGTERM."""
+
+_NEW_TARGET_SECONDS = 15.0
+"""Time for the server to use a new audit target. Go reads /etc/hosts again after five seconds."""
+_DAMAGED_TABLE = (
+    r"\[ERROR\] core: .*failed to (?:read|load|decompress).{0,40}(?:mount|auth|audit) table.*decryption failed"
+)
+_HOPELESS = rf"{_DAMAGED_TABLE}|failed to unseal core|post-unseal setup failed"
+
+
+class Restored(NamedTuple):
+    """A running node: a client, the snapshot, and the duration of each step in seconds.
+
+    The client is logged in if the options have a login or key shares. `restart` takes a program and the seconds to
+    wait for it, and runs it on the node's data. It raises RestoredNodeError.
+    """
+
+    client: VaultClient
+    snapshot: FetchResult
+    seconds: dict[str, float]
+    restart: Callable[[str, float], None]
+
+
+class EphemeralNode:
+    """The process of a single Vault node on 127.0.0.1. A subclass decides how clients reach it, and words its errors.
+
+    Args:
+        directory: existing directory for the log.
+        timeout: maximum time to wait for the node to reach a state, in seconds.
+        create_socket: returns a socket in the node's network.
+    """
+
+    _transient: type[VaultError] = VaultError
+    """The errors after which `wait` tries again."""
+    _log_bytes = -1
+    """Maximum number of bytes to read from the log, or -1 for all."""
+
+    def __init__(
+        self, directory: Path, timeout: float, create_socket: Callable[[], socket.socket] = socket.socket
+    ) -> None:
+        self.directory, self.timeout, self._log = directory, timeout, directory / "server.log"
+        self._process: Optional[subprocess.Popen[bytes]] = None
+        self._create_socket = create_socket
+        with create_socket() as api, create_socket() as cluster:
+            for probe in (api, cluster):
+                probe.bind(("127.0.0.1", 0))
+            self._port, self._cluster_port = api.getsockname()[1], cluster.getsockname()[1]
+
+    def wait_active(self) -> None:
+        """Wait until the node is active."""
+        self._wait("become active", lambda: self._read_health().http_status == 200)
+
+    def _unblock_audit(self, client: VaultClient, sandbox: Union[Sandbox, NoSandbox]) -> None:
+        """Provide the audit targets that the active node misses, until it serves requests."""
+        deadline = 0.0
+        while _fails_requests(client) and (targets := find_failed_targets(self._read_log())):
+            if sandbox.provide(targets):
+                deadline = time.monotonic() + _NEW_TARGET_SECONDS
+            if sandbox.needs_restart or time.monotonic() > deadline:
+                raise self._error("refuses every request")
+            time.sleep(0.5)
+
+    def stop(self) -> None:
+        """Stop Vault and wait until the process has ended."""
+        if self._process is not None:
+            self._process.terminate()
+            with suppress(subprocess.TimeoutExpired):
+                self._process.wait(STOP_GRACE_SECONDS)
+            self.kill()
+
+    def kill(self) -> None:
+        """Send SIGKILL to Vault and its child processes."""
+        if self._process is None:
+            return
+        if self._process.poll() is None:
+            with suppress(ProcessLookupError):
+                os.killpg(self._process.pid, signal.SIGKILL)
+            self._process.wait()
+        # The kernel ends the processes in a sandbox a moment after bwrap. They must not write to removed files.
+        deadline = time.monotonic() + 10
+        with suppress(OSError):
+            while time.monotonic() < deadline:
+                self._open_socket(1).close()
+                time.sleep(0.02)
+
+    def _open_socket(self, timeout: float) -> socket.socket:
+        connection = self._create_socket()
+        try:
+            connection.settimeout(timeout)
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            connection.connect(("127.0.0.1", self._port))
+        except OSError:
+            connection.close()
+            raise
+        return connection
+
+    def _read_health(self) -> NodeHealth:
+        raise NotImplementedError
+
+    def _error(self, problem: str) -> CustodesError:
+        """Return the error for a problem such as "exited"."""
+        raise NotImplementedError
+
+    def _is_hopeless(self) -> bool:
+        return False
+
+    def _build_config(self, node_id: str, data: str, listener: Mapping[str, Any], seal: Mapping[str, Any]) -> bytes:
+        """Return the configuration. `data` is the Raft directory, and `seal` is empty for a Shamir seal."""
+        address, cluster_address = f"127.0.0.1:{self._port}", f"127.0.0.1:{self._cluster_port}"
+        tcp = {"address": address, "cluster_address": cluster_address, **listener}
+        config = {
+            "api_addr": f"{'http' if listener.get('tls_disable') else 'https'}://{address}",
+            "cluster_addr": f"https://{cluster_address}",
+            "disable_mlock": True,
+            # To generate a root token from key shares, Vault 2 needs this option, and OpenBao 2.5.3 needs the listener
+            # option below. Other versions only log that the options are unknown.
+            "enable_unauthenticated_access": ["generate-root"],
+            "listener": {"tcp": {**tcp, "disable_unauthed_generate_root_endpoints": False}},
+            "storage": {"raft": {"path": data, "node_id": node_id, "performance_multiplier": "1"}},
+            **({"seal": dict(seal)} if seal else {}),
+        }
+        return json.dumps(config).encode()
+
+    def _launch(self, command: Sequence[str], **options: Any) -> None:
+        """Start the server with these options of Popen. Raises OSError."""
+        with os.fdopen(open_file(self._log, os.O_WRONLY | os.O_APPEND | os.O_CREAT), "ab") as log:
+            # pylint: disable-next=ansible-bad-function
+            self._process = subprocess.Popen(
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, **options
+            )
+
+    def _wait(self, action: str, condition: Callable[[], bool]) -> None:
+        deadline = time.monotonic() + self.timeout
+        while self._process is not None and self._process.poll() is None:
+            with suppress(self._transient):
+                if condition():
+                    return
+            if self._is_hopeless():
+                raise self._error(f"cannot {action}")
+            if time.monotonic() > deadline:
+                raise self._error(f"did not {action} within {self.timeout:g} s")
+            time.sleep(0.1)
+        raise self._error("exited")
+
+    def _read_log(self) -> str:
+        with suppress(FileNotFoundError), open_for_reading(self._log, own=True) as file:
+            return file.read(self._log_bytes).decode(errors="replace")
+        return ""
+
+
+def _fails_requests(client: VaultClient) -> bool:
+    """Send a request that needs no token. Unlike the health check, it must pass the audit devices."""
+    try:
+        client.request("GET", "sys/internal/ui/mounts")
+    except VaultError as error:
+        return isinstance(error, VaultApiError) and error.status in (429, 500)
+    return False
+
+
+def download(
+    stores: Sequence[Store],
+    request: Request,
+    directory: Path,
+    candidates: int = CANDIDATES,
+    seal: str = "",
+    repeats: Replay | None = None,
+) -> FetchResult:
+    """Write the state that a recovery would choose, or that of an earlier replay. Raises as `download_stored` does."""
+    return roll_forward(download_stored(stores, request, directory, candidates, seal), stores, Goal(repeats=repeats))
+
+
+def download_stored(
+    stores: Sequence[Store], request: Request, directory: Path, candidates: int = CANDIDATES, seal: str = ""
+) -> FetchResult:
+    """Download and verify the recovery's snapshot, without its log. Raises SnapshotError and FileError."""
+
+    def fetch_from(sources: Sequence[Store]) -> FetchResult:
+        now = datetime.now(timezone.utc)
+        return fetch(sources, request, directory / "restore.snap", candidates, now, seal_type=seal or None)
+
+    return choose_in_stores(stores, candidates, fetch_from)
+
+
+@contextmanager
+def restored_node(options: NodeOptions, snapshot: FetchResult, environ: Mapping[str, str]) -> Iterator[Restored]:
+    """Run a node during the block. `snapshot` comes from `download` into a `workspace`, which holds the node's files.
+
+    Raises:
+        ContentError: the snapshot cannot be restored anywhere.
+        RestoredNodeError: any other cause. The message ends with the errors in the server's log.
+    """
+    info, manifest, directory = snapshot.info, snapshot.manifest or {}, snapshot.path.parent
+    if info is None:
+        raise RestoredNodeError(f"{snapshot.path} was not verified.")
+    seal_type = _check_seal(info, options, snapshot.copy.entry.name)
+    binary = find_program(choose_binary(options, manifest))
+    check_resources(directory, info.state_size)
+    seal = options.get_seal(info.passport, environ)
+    paths = [*options.read_only_paths, *list_needed_paths(seal, options.extra_config)]
+    with ExitStack() as stack:
+        sandbox: Union[Sandbox, NoSandbox] = (
+            NoSandbox(stack, directory)
+            if options.isolation_ensured_by
+            else Sandbox(stack, directory, options.list_allowed(seal), paths, seal.get_proxy)
+        )
+        devices = known_dependencies(manifest)["audit_devices"] or []
+        sandbox.discard_audit_logs([*Configuration.parse(options.extra_config).audit_devices.values(), *devices])
+        node = _RestoredNode(sandbox, directory, options)
+        seconds: dict[str, float] = {}
+        steps: dict[str, Callable[[], None]] = {
+            "start": lambda: node.start(stack, binary, seal, info.passport),
+            "restore": lambda: node.restore(snapshot.path, info.index),
+            "unseal": lambda: node.unseal(seal_type),
+            "log in": node.log_in,
+        }
+        for step, run in steps.items():
+            started = time.monotonic()
+            try:
+                node.run_step(run, seal, binary)
+            except CustodesError as error:
+                failure = node.explain(f"Cannot use {snapshot.title}: the step '{step}' failed: {error}")
+                raise (NodeStartError(str(failure)) if step == "start" else failure) from error
+            seconds[step] = round(time.monotonic() - started, 1)
+        # The copy would enforce the rate limits of its origin. The login may lack the permission to remove them.
+        for quota in info.passport["quotas"]:
+            with suppress(VaultError):
+                node.client.request("DELETE", f"sys/quotas/rate-limit/{quota}")
+        yield Restored(node.client, snapshot, seconds, partial(node.restart, seal))
+
+
+def find_program(name: str) -> str:
+    """Return the real path of a server's program. Raises RestoredNodeError."""
+    if not (path := find_installed(name)):
+        raise RestoredNodeError(f"Cannot find {name}. Nothing was started. Install it, or set vault_binary.")
+    return os.path.realpath(path)
+
+
+def choose_binary(options: NodeOptions, manifest: Manifest) -> str:
+    """Return the path or the name of the server's program for a snapshot."""
+    if options.vault_binary:
+        return options.vault_binary
+    has_only_openbao = not find_installed("vault") and find_installed("bao")
+    return "bao" if known_product(manifest) == OPENBAO or (has_only_openbao and not manifest) else "vault"
+
+
+def _check_seal(info: SnapshotInfo, options: NodeOptions, name: str) -> str:
+    seal_type, threshold = str(info.passport["seal_type"]), info.passport["threshold"]
+    if seal_type == "shamir" or not options.restored_role_id:
+        check_key_shares(options.key_shares)
+    problem = ""
+    if seal_type == "shamir" and len(options.key_shares) < threshold:
+        problem = f"it needs {threshold} unseal key shares, and key_shares has {len(options.key_shares)}"
+    elif seal_type not in ("shamir", *SEAL_TYPES):
+        problem = f"its seal type is {seal_type or 'unknown'!r:.40}, and only {', '.join(SEAL_TYPES)} are supported"
+    elif seal_type != "shamir" and not (options.seal_options or options.seal_credentials):
+        problem = (
+            f"it has a {seal_type} seal, and seal_options is empty. Recovery key shares cannot unseal it. Set the "
+            "options of the cluster's seal stanza, or use an escrow snapshot"
+        )
+    if problem:
+        raise RestoredNodeError(f"Cannot unseal {name}: {problem}. Nothing was started.")
+    return seal_type
+
+
+class _RestoredNode(EphemeralNode):
+    _log_bytes = 2**20
+    _is_restarted = False
+
+    def __init__(self, sandbox: Union[Sandbox, NoSandbox], directory: Path, options: NodeOptions) -> None:
+        super().__init__(directory, options.restore_timeout, sandbox.create_socket)
+        self._sandbox, self._options = sandbox, options
+        url = f"http://127.0.0.1:{self._port}"
+        self.client = VaultClient(Connection(url, namespace=options.namespace or None, connect=self._connect))
+        self._admin = VaultClient(Connection(url, timeout=options.restore_timeout, retries=0, connect=self._connect))
+
+    def _connect(self, timeout: float) -> socket.socket:
+        connection = self._open_socket(timeout)
+        try:
+            # Source: HAProxy's description of the PROXY protocol, version 1.
+            connection.sendall(f"PROXY TCP4 {CLIENT_ADDRESS} 127.0.0.1 1 {self._port}\r\n".encode())
+        except OSError:
+            connection.close()
+            raise
+        return connection
+
+    def _run(self, binary: str, seal: Seal) -> None:
+        options = self._options
+        home, timeout = self._sandbox.home, f"{options.restore_timeout:.0f}s"
+        listener = {
+            "tls_disable": True,
+            "proxy_protocol_behavior": "use_always",
+            "http_read_timeout": timeout,
+            "max_request_duration": timeout,
+        }
+        configs = {"node.json": self._build_config("restored", home, listener, seal.stanza)}
+        configs.update({"raw.json": b'{"raw_storage_endpoint": true}'} if options.opens_storage else {})
+        configs.update({"extra.hcl": options.extra_config.encode()} if options.extra_config else {})
+        command, handles = self._sandbox.build_command(binary, configs)
+        inherited = {**seal.node_environment, "PATH": os.environ.get("PATH", os.defpath), "HOME": home, "TMPDIR": home}
+        try:
+            self._launch(command, env=inherited, pass_fds=handles)
+        except OSError as error:
+            raise RestoredNodeError(f"Cannot run {command[0]}: {explain(error)}.") from error
+        self._wait("respond", lambda: self._read_health().reachable)
+
+    def restart(self, seal: Seal, program: str, timeout: float) -> None:
+        # In a sandbox, SIGTERM reaches only bubblewrap. Raft survives a kill.
+        self.kill()
+        remove_file(self._log)
+        self.timeout, self._is_restarted = timeout, True
+        try:
+            self._run(find_program(program), seal)
+            if seal.type != "shamir":
+                self.wait_active()
+            self.unseal(seal.type)
+        except CustodesError as error:
+            raise self.explain(str(error)) from error
+
+    def run_step(self, step: Callable[[], None], seal: Seal, binary: str) -> None:
+        """If the step fails for lack of an audit target that needs a new mount, restart the node with that mount."""
+        try:
+            step()
+        except CustodesError:
+            self._sandbox.provide(find_failed_targets(self._read_log()))
+            if not self._sandbox.needs_restart:
+                raise
+            self.restart(seal, binary, self.timeout)
+
+    def start(self, stack: ExitStack, binary: str, seal: Seal, passport: Passport) -> None:
+        stack.callback(self.kill)
+        self._run(binary, seal)
+        # After the restore, the server still expects the number of key shares with which it was initialized.
+        keys = operator.initialize(self._admin, passport["shares"] or 1, passport["threshold"] or 1)
+        if seal.type == "shamir":
+            operator.unseal(self._admin, keys["unseal_keys_b64"])
+        self._admin.token = keys["root_token"]
+        self.wait_active()
+
+    def restore(self, path: Path, index: int) -> None:
+        before = self._read_health()
+        with open_for_reading(path, own=True) as file:
+            self._admin.upload(f"{SNAPSHOT_API}-force", file, self._options.restore_timeout)
+        self._admin.token = None
+        remove_file(path)
+
+        def has_loaded() -> bool:
+            # The request returns before the node loads the snapshot, which gets a Raft index above all others.
+            health = self._read_health()
+            is_newer = (health.raft_applied_index or 0) > max(before.raft_applied_index or 0, index - 1)
+            return bool(health.sealed or (health.http_status == 200 and is_newer and self._has_new_data()))
+
+        self._wait("load the snapshot", has_loaded)
+
+    def _has_new_data(self) -> bool:
+        return "post-unseal setup complete" in self._read_log().partition("applying snapshot")[2]
+
+    def unseal(self, seal_type: str) -> None:
+        if self._read_health().sealed:
+            if seal_type != "shamir":
+                raise RestoredNodeError(f"The node sealed itself. Check that the {seal_type} seal has the right key.")
+            if operator.unseal(self._admin, self._options.key_shares).get("progress"):
+                raise RestoredNodeError("The node needs more key shares.")
+        self.wait_active()
+        self._unblock_audit(self._admin, self._sandbox)
+
+    def log_in(self) -> None:
+        options = self._options
+        if options.restored_role_id:
+            login = {"role_id": options.restored_role_id, "secret_id": options.restored_secret_id}
+            try:
+                method = {"auth_method": "approle", "mount_point": options.restored_mount_point}
+                return auth.authenticate(self.client, {**method, **login}, {})
+            except VaultAuthError as error:
+                if not options.key_shares and error.cause is Code.ADDRESS_REFUSED:
+                    raise VaultAuthError(
+                        f"The node refused the AppRole {options.restored_role_id}, which must accept the address "
+                        f"{CLIENT_ADDRESS}. To log in without an AppRole, use key shares. {error}"
+                    ) from error
+                if not options.key_shares:
+                    raise VaultAuthError(
+                        f"The node refused the AppRole {options.restored_role_id}. Its secret ID must be older than "
+                        f"the snapshot, must not have expired, and must accept the address {CLIENT_ADDRESS}. To log in "
+                        f"without an AppRole, use key shares. The response was: {error.__cause__ or error}"
+                    ) from error
+        if options.key_shares:
+            self.client.token = generate_root(self._admin, options.key_shares)
+        return None
+
+    def _read_health(self) -> NodeHealth:
+        return read_health(self._admin)
+
+    def _error(self, problem: str) -> CustodesError:
+        message = f"The node {problem}."
+        if targets := ", ".join(map(str, find_failed_targets(self._read_log()))):
+            message += (
+                f" An audit device of the snapshot could not log to {targets:.400}. Provide that target on a host that "
+                "you have isolated yourself, and set isolation_ensured_by."
+            )
+        return RestoredNodeError(message)
+
+    def _is_hopeless(self) -> bool:
+        # The server would repeat such a failed attempt forever.
+        log = self._read_log()
+        return bool(re.search(_HOPELESS, log if self._is_restarted else log.partition("applying snapshot")[2]))
+
+    def explain(self, message: str) -> RestoredNodeError:
+        """Return the error for a failed step, with the end of the log, which is removed with the node."""
+        log = self._read_log()
+        lines = [line for line in log.splitlines() if re.search(r"\[ERROR\]|^[Ee]rror|^(?:bwrap|nsenter):", line)]
+        tail = " / ".join(hide_in_server_error(line)[:400] for line in lines[-3:])
+        kind = ContentError if re.search(_DAMAGED_TABLE, log) else RestoredNodeError
+        return kind(f"{message} The live cluster was not changed.{tail and f' The node logged: {tail}'}")

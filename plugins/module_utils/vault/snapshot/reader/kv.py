@@ -1,0 +1,96 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The secrets of a KV mount in a snapshot. Source: types.proto and backend.go of vault-plugin-secrets-kv."""
+
+from __future__ import annotations
+
+import hashlib
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from ....base.errors import UnknownFormatError
+from ....base.untrusted import load_json
+from ....formats.protobuf import Message
+from .mounts import KvMount
+from .storage import Storage, naming_format
+
+_KEY, _VERSIONS, _CURRENT_VERSION = 1, 2, 3
+"""The fields of KeyMetadata."""
+_DELETION_TIME, _DESTROYED = 2, 3
+"""The fields of VersionMetadata."""
+_DATA = 1
+"""The field of Version."""
+_UPGRADE_IS_DONE = 2
+"""The field of UpgradeInfo."""
+
+Secrets = dict[str, Any]
+"""The fields of each secret by its name in the mount. None stands for a secret that is listed, but has no value."""
+
+
+def read_secrets(storage: Storage, mount: KvMount, is_wanted: Callable[[str], bool]) -> Secrets:
+    """Return the current values, as the server would now. Raises SnapshotError and OSError."""
+    with naming_format(f"a secret in {mount.path}"):
+        if mount.is_versioned:
+            return _read_versioned(storage, mount, is_wanted)
+        return {
+            name: load_json(storage.decrypt(entry, value))
+            for entry, value in storage.iter_below(mount.prefix)
+            if is_wanted(name := entry.removeprefix(mount.prefix))
+        }
+
+
+def iter_names(storage: Storage, mount: KvMount) -> Iterator[str]:
+    """Yield the name of each secret, also of deleted ones. Raises SnapshotError and OSError."""
+    with naming_format(f"a secret in {mount.path}"):
+        if mount.is_versioned:
+            yield from (metadata.get_text(_KEY) for metadata in _iter_metadata(storage, mount))
+        else:
+            yield from (entry.removeprefix(mount.prefix) for entry, _value in storage.iter_below(mount.prefix))
+
+
+def _iter_metadata(storage: Storage, mount: KvMount) -> Iterator[Message]:
+    # The names of these entries are encrypted, but each value repeats its name.
+    return (Message(storage.decrypt(*entry)) for entry in storage.iter_below(f"{mount.prefix}metadata/"))
+
+
+def _read_versioned(storage: Storage, mount: KvMount, is_wanted: Callable[[str], bool]) -> Secrets:
+    versions = {
+        name: _find_live_version(metadata)
+        for metadata in _iter_metadata(storage, mount)
+        if is_wanted(name := metadata.get_text(_KEY))
+    }
+    salt = storage.read(f"{mount.prefix}salt") or b""
+    upgrade = storage.read(f"{mount.prefix}upgrading")
+    if upgrade is not None and not Message(upgrade).get_number(_UPGRADE_IS_DONE):
+        raise UnknownFormatError(f"the upgrade of {mount.path} to KV version 2 is not finished")
+    secrets: Secrets = dict.fromkeys(versions)
+    entries = {_name_version(salt, name, number): name for name, number in versions.items() if number}
+    for entry, name in sorted(entries.items()):
+        value = storage.read(mount.prefix + entry)
+        if value is None:
+            raise UnknownFormatError(f"version {versions[name]} of {mount.path}{name} is not at its usual place")
+        secrets[name] = load_json(Message(value).get_text(_DATA))
+    return secrets
+
+
+def _name_version(salt: bytes, name: str, number: int) -> str:
+    digest = hashlib.sha256(salt + f"{name}|{number}".encode()).hexdigest()
+    return f"versions/{digest[:3]}/{digest[3:]}"
+
+
+def _find_live_version(metadata: Message) -> int:
+    """Return the current version, or 0 if it is deleted, destroyed or expired, or if there is only metadata."""
+    number = metadata.get_number(_CURRENT_VERSION)
+    # Each item of a map is a message with a key and a value.
+    for item in map(Message, metadata.list_bytes(_VERSIONS)):
+        if item.get_number(1) == number:
+            return number if _is_live(Message(b"".join(item.list_bytes(2)))) else 0
+    return 0
+
+
+def _is_live(version: Message) -> bool:
+    deletions = map(Message, version.list_bytes(_DELETION_TIME))
+    is_deleted = any(one.get_number(1) + one.get_number(2) / 1e9 < time.time() for one in deletions)
+    return not (is_deleted or version.get_number(_DESTROYED))

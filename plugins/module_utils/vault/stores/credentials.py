@@ -1,0 +1,40 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Name the options of a store that are credentials."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ...base.errors import RefusedError, S3Error, StoreError
+from .base import TYPES
+
+QUESTIONS = {kind: store.questions for kind, store in TYPES.items() if store.scheme}
+"""The credentials to ask for, by type of store."""
+TEMPORARY_CREDENTIALS = tuple(name for store in TYPES.values() for name in store.temporary_credentials)
+CREDENTIALS = (
+    *(name for names in QUESTIONS.values() for name in names),
+    *TEMPORARY_CREDENTIALS,
+    *(name for store in TYPES.values() for name in store.other_credentials),
+)
+
+
+def has_credentials(store: Mapping[str, Any]) -> bool:
+    """Return whether the options have credentials, so that the controller acts as the nodes do."""
+    return any(map(store.get, CREDENTIALS))
+
+
+def drop_credentials(store: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options without credentials."""
+    return {name: value for name, value in store.items() if name not in CREDENTIALS}
+
+
+def is_refusal(error: StoreError) -> bool:
+    """Return whether a bucket has refused the credentials, so that others may work."""
+    if not isinstance(error, S3Error):
+        return isinstance(error, RefusedError)
+    if error.code == "RequestTimeTooSkewed":
+        return False
+    return error.status in (401, 403) or error.code in ("ExpiredToken", "InvalidToken")

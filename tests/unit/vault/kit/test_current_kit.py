@@ -1,0 +1,98 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test a run inside a kit. Ansible's variables are simulated."""
+
+from dataclasses import asdict
+
+import pytest
+import yaml
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import ask_for_token
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import describe_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import Gap
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import current_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_reader import RunReader
+from unit.vault.kit.test_kit import CERTIFICATE, HOSTS, REQUEST, STORE, Cipher, path, plant, source, write  # noqa: F401
+
+
+@pytest.fixture
+def variables(write, path, source, monkeypatch):  # noqa: F811
+    write()
+    monkeypatch.chdir(path)
+    monkeypatch.setattr(current_kit, "ROOT", source)
+    monkeypatch.setattr(current_kit, "VaultCipher", lambda _templar, password: Cipher(password))
+    hostvars = {**HOSTS, "localhost": yaml.safe_load(Cipher().decrypt((path / VARIABLES).read_text()))}
+    return {"ansible_inventory_sources": [], "groups": {"vault": list(HOSTS)}, "hostvars": hostvars}
+
+
+@pytest.fixture
+def kit(variables):
+    return current_kit.CurrentKit(None, variables)
+
+
+def test_the_kit_knows_its_password_until_a_rekey(kit):
+    assert (kit.find_password(), kit.list_takeover_gaps()) == ("password", [Gap.SPARE_LOGIN])
+    file = kit.path / VARIABLES
+    file.write_text(Cipher("new").encrypt(Cipher().decrypt(file.read_text())))
+    assert (kit.list_takeover_gaps(), kit.list_takeover_gaps("new")) == ([Gap.PASSWORD], [Gap.SPARE_LOGIN])
+
+
+def test_the_server_corrects_the_inventory_but_not_the_users_command(kit, variables):
+    own = {"vault_recovery_stop_command": "drain-and-stop"}
+    outdated = describe_server("https://old:8200", {"service": "old", "node_id": "old"})
+    reported = describe_server("https://new:8200", {"service": "new", "node_id": "new"})
+    variables["hostvars"]["vault-1"] = {**outdated, **own, "vault_product": "OpenBao"}
+    kit.write("password", {**asdict(REQUEST), "hosts": {"vault-1": reported}})
+    assert read_kit_hosts(kit.path)["vault-1"] == {**reported, **own, "vault_product": "openbao"}
+
+
+@pytest.mark.parametrize(("variable", "used"), [("vault-ca.pem", "exported.pem"), ("chosen.pem", "chosen.pem")])
+def test_the_environment_wins_only_over_the_kits_own_ca(kit, variables, monkeypatch, variable, used):
+    monkeypatch.setenv("VAULT_CACERT", "exported.pem")
+    variables["hostvars"]["a"] = {"inspection": {"host": {}}, **HOSTS["vault-1"]}
+    monkeypatch.setattr(RunReader, "_read_role_variables", lambda _self, host, _names: variables["hostvars"][host])
+    options = {"nodes": ["a"], "agents": [], "testers": [], "facts": "inspection"}
+    site = RunReader(None, variables).read_run(options, {"vault_recovery_ca_cert": variable}, check_mode=False)
+    assert (site.admin["ca_cert"], site.settings.kit_directory) == (str(kit.path / used), str(kit.path))
+
+
+@pytest.mark.parametrize(
+    ("changes", "is_outdated"),
+    [
+        ({"variables": {**REQUEST.variables, "vault_recovery_rpo": 60}}, True),
+        ({"audit_logs": ["/var/log/audit.log"]}, False),
+        ({"variables": {"vault_recovery_store": {**STORE, "secret_key": "rotated"}}}, True),
+        ({"variables": {**REQUEST.variables, "vault_recovery_ca_cert": CERTIFICATE}}, True),
+        ({"hosts": {"vault-1": {"vault_api_addr": "https://new:8200"}}}, True),
+        ({"servers": SavedServers()}, True),
+    ],
+)
+def test_copies_are_outdated_only_by_what_a_recovery_needs(kit, changes, is_outdated):
+    kit.read("password")
+    plant(current_kit.ROOT, {"plugins/modules/newer.py": ""})
+    assert kit.write("password", {**asdict(REQUEST), **changes})["changed"]
+    assert bool(kit.advise_on_copies("password", kit.fingerprint)) == is_outdated
+
+
+@pytest.mark.parametrize(
+    ("admin", "token"), [({}, "typed"), ({"token": "own"}, "own"), ({"auth_method": "cert"}, None)]
+)
+def test_protect_asks_for_a_token_only_if_it_has_no_login(admin, token, tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    site = Run({}, admin, lambda *_question: "typed", print, None, None, is_in_kit=True)
+    assert ask_for_token(site).admin.get("token") == token
+
+
+def test_a_takeover_reports_that_it_cannot_update_a_kit_in_the_directory_of_a_job(kit, variables, monkeypatch):
+    kit.write("password", asdict(REQUEST))
+    (kit.path.parent / "project").mkdir()
+    monkeypatch.setenv("AWX_ISOLATED_DATA_DIR", f"{kit.path.parent}/artifacts/7")
+    in_job = current_kit.CurrentKit(None, variables)
+    assert Gap.LASTING_PLACE in in_job.list_takeover_gaps()
+    assert not in_job.write("password", asdict(REQUEST))["changed"]
+    with pytest.raises(current_kit.ConfigError, match="vault_kit_directory"):
+        in_job.write("password", {**asdict(REQUEST), "cluster_name": "other"})

@@ -1,0 +1,122 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The operator decides between two states, and a result begins with the newer one. The server is simulated."""
+
+import shlex
+from dataclasses import replace
+from datetime import datetime, timezone
+from unittest import mock
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import newer_command
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import loop
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import (
+    RunResult,
+    build_record,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import (
+    result_lines,
+    verdict,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import snapshot_choice
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import RESTORE
+from unit.vault.catalog.test_roll_forward import SECRETS, Cluster
+from unit.vault.raft_log.simulated_server import delete
+from unit.vault_api.fake import URL
+
+OLDER = 100
+
+
+@pytest.fixture(params=[False, True], ids=["snapshots", "log"])
+def cluster(tmp_path, request):
+    cluster = Cluster(tmp_path / "store")
+    cluster.back_up(named=request.param)
+    write = cluster.ship if request.param else cluster.apply
+    write(*map(delete, SECRETS))
+    cluster.flagged = [cluster.back_up(named=request.param, flagged="it has fewer keys")]
+    write(cluster.put("logical/b/later"))
+    cluster.flagged.append(cluster.back_up(named=request.param, flagged="it has fewer keys"))
+    if request.param:
+        cluster.ship()
+    return cluster
+
+
+@pytest.fixture
+def recover(start, cluster):
+    """Run the playbook's first step, and return its context and whether it has asked."""
+
+    def run(answer=None, *, check=False, **options):
+        context = start(**{"snapshot": "latest", "store": cluster.options, "auth": {"token": "t0ken"}, **options})
+        context.run.check_mode = check
+        context.terminal = replace(context.terminal, ask=lambda _question: answer)
+        loop.advance(RESTORE, context, 1)
+        return context, "state" in context.settings.typed
+
+    return run
+
+
+@pytest.mark.parametrize("is_directory", [False, True])
+@pytest.mark.parametrize("answer", ["newer", "older", None])
+def test_only_the_operator_chooses_the_newer_state(recover, cluster, answer, is_directory):
+    context, has_asked = recover(answer, snapshot=str(cluster.path) if is_directory else "latest")
+    chosen = context.state["chosen"]
+    expected = (cluster.index, False) if answer == "newer" else (OLDER, True)
+    assert (has_asked, chosen["index"], "passed_over" in chosen) == (True, *expected)
+
+
+def test_check_mode_shows_both_states_and_does_not_ask(recover, capsys):
+    context, has_asked = recover(check=True)
+    chosen, output = context.state["chosen"], capsys.readouterr().out
+    assert not has_asked
+    assert chosen["name"] in output
+    assert f"vault_recovery_snapshot={chosen['passed_over'][0]['request']}" in output
+
+
+@pytest.mark.parametrize("answer", ["newer", "older"])
+def test_a_resumed_run_keeps_the_decision(recover, answer):
+    first, _has_asked = recover(answer)
+    sent = first.state["chosen"]
+    first.save({"snapshot": sent, "restore": "begun"})
+    with mock.patch.object(snapshot_choice, "starts_over", return_value=False):
+        second, has_asked = recover()
+    chosen = second.state["chosen"]
+    assert (has_asked, chosen["sha256"], chosen.get("passed_over")) == (False, sent["sha256"], sent.get("passed_over"))
+
+
+def test_a_run_that_has_changed_nothing_asks_again(recover):
+    recover("newer")
+    context, has_asked = recover("older")
+    assert (has_asked, context.state["chosen"]["index"]) == (True, OLDER)
+
+
+@pytest.mark.parametrize("cluster", [False], indirect=True)
+def test_damage_never_turns_the_answer_into_the_older_state(recover, cluster):
+    (cluster.path / cluster.flagged[1]).write_bytes(b"damaged")
+    chosen = recover("newer")[0].state["chosen"]
+    assert (chosen["name"], [one["reason"] for one in chosen["passed_over"]]) == (cluster.flagged[0], ["damaged"])
+    (cluster.path / cluster.flagged[0]).write_bytes(b"damaged")
+    (cluster.path.parent / "downloads" / cluster.flagged[0]).unlink()
+    assert recover("newer")[0].outcome["failed"]
+
+
+@pytest.mark.parametrize("cluster", [True], indirect=True)
+def test_the_answer_does_not_exclude_a_log_whose_key_is_missing(recover, cluster):
+    context, _has_asked = recover("newer", store={"type": "filesystem", "path": str(cluster.path)})
+    assert [one["reason"] for one in context.state["chosen"]["passed_over"]] == ["log_unauthenticated"]
+
+
+def test_the_result_begins_with_a_command_that_restores_the_newer_state_on_the_same_nodes(recover, cluster):
+    context, _has_asked = recover(inventories=["/kit/new hosts"], is_in_kit=True)
+    context.state["snapshot"] = context.state["chosen"]
+    with mock.patch.object(
+        newer_command, "read_cluster", return_value=mock.Mock(nodes=[mock.Mock(cluster_name="prod")])
+    ):
+        command = newer_command.build_command(context)
+    result = RunResult("recovered", 900, 1e12, newer_command=command)
+    record = build_record(context.journal, result, datetime.now(timezone.utc))
+    words = shlex.split(result_lines(record)[3])
+    assert words[:4] == ["ansible-playbook", "recover-vault.yml", "-i", "/kit/new hosts"]
+    assert cluster.has(cluster.fetch(words[5].removeprefix("vault_recovery_snapshot=")), cluster.index)
+    assert (words[7], URL in words[9]) == ("vault_recovery_confirm=prod", True)
+    assert verdict(record, "rpo") != "met"

@@ -1,0 +1,451 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the HTML page of a recovery: its content, the scale of its timeline, and the escaping of values."""
+
+from __future__ import annotations
+
+import os
+import re
+from datetime import datetime, timedelta, timezone
+from html.parser import HTMLParser
+from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.page import MAX_LENGTH, printable
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import custom_playbook as process
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import (
+    JOURNAL_FILE,
+    Journal,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report import files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import (
+    RunResult,
+    build_record,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.html_page import html
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import (
+    CANARY_STEP,
+    FAILED,
+    RECOVERED,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import (
+    markdown,
+    summary_lines,
+    verdict,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import Restart
+from hypothesis import given
+from hypothesis import strategies as st
+
+START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
+NODES = [f"https://vault-{number}:8200" for number in (1, 2, 3)]
+SHA256 = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
+
+
+def time_at(seconds: float) -> str:
+    return (START + timedelta(seconds=seconds)).isoformat(timespec="milliseconds")
+
+
+def make_step(name: str, start: float, seconds: float, run: int = 1, **detail: Any) -> dict[str, Any]:
+    return {"name": name, "run": run, "started_at": time_at(start), "seconds": seconds, "detail": detail}
+
+
+def make_canary(
+    path: str, node: str, kind: str | None = "kv2", problem: str | None = None, **overrides: Any
+) -> dict[str, Any]:
+    proof = {"path": path, "node": node, "readable": problem is None, "problem": problem, "kind": kind}
+    return {"fields": ["value"], "values": None, "lease_id": None, **proof, **overrides}
+
+
+DYNAMIC_CANARY = make_canary(
+    "database/creds/readonly", NODES[0], "dynamic", lease_id="database/creds/readonly/L1", lease_revoked=True
+)
+DATA: dict[str, Any] = {
+    "started_at": time_at(0),
+    "nodes": NODES,
+    "runs": 1,
+    "steps": [
+        make_step("Choose the snapshot", 0, 2, skipped_snapshots=["prod-newer.snap"]),
+        make_step("Restore the snapshot", 2, 8, peers=3.25, leader=NODES[0]),
+        make_step("Tolerates the loss of a node", 10, 10, problem=""),
+    ],
+    "restore": "done",
+    "readable_at": time_at(10),
+    "server_versions": ["1.21.0"],
+    "snapshot": {
+        "path": "/recovery/prod-20261124T020000Z.snap",
+        "store": "s3://backups/prod",
+        "taken_at": "2026-11-24T02:00:00+00:00",
+        "index": 4711,
+        "sha256": SHA256,
+        "size": 48211,
+        "manifest": {"cluster_name": "prod", "vault_version": "1.21.0", "taken_by": {"user": "ops", "host": "vault-2"}},
+        "rejected": [],
+    },
+    "checks": [{"name": "every node responds", "result": "passed", "detail": "3 nodes"}],
+    "secrets": [*(make_canary("secret/dr/canary", node) for node in NODES), DYNAMIC_CANARY],
+    "dynamic_canaries": ["database/creds/readonly"],
+    "redundant": True,
+}
+
+
+class Page(HTMLParser):
+    """Parse a page into its tags and its text with single spaces."""
+
+    def __init__(self, text: str) -> None:
+        super().__init__()
+        self.raw, self.tags = "", list[tuple[str, dict[str, str | None]]]()
+        self.feed(text)
+        self.text = " ".join(self.raw.split())
+
+    def handle_data(self, data: str) -> None:
+        self.raw += f" {data} "
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        self.tags.append((tag, dict(attrs)))
+
+
+def make_record(
+    status: str = RECOVERED, *, ended: float = 20, objective: float = 900, **overrides: Any
+) -> dict[str, Any]:
+    failure_details = (
+        {"problem": "The leader refused.", "failed_task": "Restore the snapshot"} if status == FAILED else {}
+    )
+    run_result = RunResult(status, objective, 93600, versions={"ansible": "2.19.0"}, **failure_details)
+    return build_record(Journal(Path("/x"), {**DATA, **overrides}), run_result, START + timedelta(seconds=ended))
+
+
+def render_text(status: str = RECOVERED, **overrides: Any) -> str:
+    return Page(html(make_record(status, **overrides), "/var/lib/recovery")).text
+
+
+def test_successful_recovery() -> None:
+    text = render_text()
+    for expected in (
+        "Vault recovery of prod",
+        "2026-11-24 03:00:00 UTC by",
+        "✓ RECOVERED Every canary was readable on every node 10 s after the start. The snapshot was 1 h old.",
+        "until every node could read every canary 10 s 15 min ✓ met",
+        "(changes made in this period are lost) 1 h 1 d 2 h ✓ met",
+        "from the start of the first run until autopilot reported fault tolerance 20 s - ✓ yes",
+        "Restore the snapshot 2.0 s 8.0 s peers: 3.2 s, leader: https://vault-1:8200",
+        "Secret vault-1:8200 vault-2:8200 vault-3:8200 secret/dr/canary kv2, fields: value ✓ readable ✓ readable",
+        "database/creds/readonly https://vault-1:8200 ✓ issued - yes",
+        "prod-20261124T020000Z.snap Store s3://backups/prod Taken at 2026-11-24 02:00:00 UTC Taken by ops on vault-2",
+        f"Verified SHA-256 {SHA256}",
+        "Skipped checks No check was skipped.",
+        "created after 2026-11-24 02:00:00 UTC",
+        "every node responds ✓ passed 3 nodes",
+        "ansible 2.19.0, server 1.21.0",
+    ):
+        assert expected in text
+    assert "Warnings" not in text
+
+
+def test_failed_recovery_shows_the_task_and_the_reason_and_the_next_step() -> None:
+    text = render_text(FAILED, readable_at=None, secrets=[], redundant=None, steps=DATA["steps"][:1], restore="begun")
+    for value in (
+        "✗ FAILED",
+        '"Restore the snapshot"',
+        'step "Choose the snapshot"',
+        "result is unknown",
+        "The leader refused.",
+        "the same command again",
+    ):
+        assert value in text
+    assert "are in /var/lib/recovery." in text
+    assert "until every node could read every canary - 15 min - not measured" in text
+    assert "Next steps" not in text
+
+
+@pytest.mark.parametrize(
+    ("restore", "expected"), [(None, "No snapshot was restored."), ("done", "The snapshot is restored.")]
+)
+def test_failed_recovery_has_the_state_of_the_restore(restore: str | None, expected: str) -> None:
+    assert expected in render_text(FAILED, restore=restore)
+
+
+def test_failed_recovery_does_not_claim_that_no_dynamic_canary_is_configured() -> None:
+    text = render_text(FAILED, secrets=DATA["secrets"][:3], dynamic_canaries=[])
+    assert "The playbook failed before it issued any dynamic canary" in text
+    assert "No dynamic canary was issued" not in text
+
+
+FUTURE_SNAPSHOT = {**DATA["snapshot"], "taken_at": time_at(60)}
+UNDATED_SNAPSHOT = {**DATA["snapshot"], "taken_at": None}
+
+
+@pytest.mark.parametrize(
+    ("status", "changed", "rto", "rpo", "headline"),
+    [
+        (RECOVERED, {}, "10 s 15 min ✓ met", "1 h 1 d 2 h ✓ met", "after the start. The snapshot was 1 h old."),
+        (RECOVERED, {"snapshot": FUTURE_SNAPSHOT}, "10 s 15 min ✓ met", "- 1 d 2 h - not known: the clocks differ",
+         "The age of the snapshot is not known: the clocks differ."),
+        (RECOVERED, {"snapshot": UNDATED_SNAPSHOT}, "10 s 15 min ✓ met", "- 1 d 2 h - not known",
+         "The age of the snapshot is not known."),
+        (RECOVERED, {"snapshot": UNDATED_SNAPSHOT, "secrets": [], "readable_at": None}, "- 15 min - not measured",
+         "- 1 d 2 h - not known", "are readable. The age of the snapshot is not known."),
+        # The static canaries were readable at first. Then a dynamic canary or a later run failed.
+        (FAILED, {}, "- 15 min - not measured", "1 h 1 d 2 h ✓ met", "The leader refused."),
+        (FAILED, {"ended": 901}, "- 15 min ✗ missed, not readable yet", "1 h 1 d 2 h ✓ met", "The leader refused."),
+        (FAILED, {"restore": "begun"}, "- 15 min - not measured", "1 h 1 d 2 h - not restored", "The leader refused."),
+        (FAILED, {"restore": None, "snapshot": None}, "- 15 min - not measured", "- 1 d 2 h - not measured",
+         "No snapshot was restored."),
+    ],
+)  # fmt: skip
+def test_all_record_formats_show_the_same_verdicts(
+    status: str, changed: dict[str, Any], rto: str, rpo: str, headline: str
+) -> None:
+    result = make_record(status, **changed)
+    text = render_text(status, **changed)
+    assert f"until every node could read every canary {rto} " in text
+    assert f"(changes made in this period are lost) {rpo} " in text
+    assert headline in text
+    for name, cell_text in (("rto", rto), ("rpo", rpo)):
+        word = verdict(result, name)
+        assert cell_text.endswith(word)
+        assert result[f"{name}_met"] is {"met": True, "missed": False}.get(word.split(",")[0])
+        assert (result[f"{name}_seconds"] is None) is cell_text.startswith("- ")
+        (line,) = (candidate for candidate in summary_lines(result) if f"({name.upper()}): " in candidate)
+        assert word.replace("missed", "MISSED") in line
+        assert line.split("): ")[1] in markdown(result)
+
+
+def test_recovery_that_failed_before_its_first_step() -> None:
+    text = render_text(
+        FAILED, steps=[], snapshot=None, checks=[], secrets=[], redundant=None, restore=None, readable_at=None
+    )
+    assert "before its first step ended" in text
+    assert "No step ended." in text
+    assert "Vault recovery of an unnamed cluster" in text
+    assert "Snapshot No snapshot was chosen." in text
+
+
+@pytest.mark.parametrize(
+    ("changed", "expected"),
+    [
+        ({"objective": 5}, "The recovery time objective was missed."),
+        ({"snapshot": {**DATA["snapshot"], "taken_at": "2026-11-20T00:00:00+00:00"}}, "The snapshot was older than"),
+        ({"redundant": False}, "does not tolerate the loss of a node yet"),
+        ({"secrets": []}, "No secret was read."),
+        ({"steps": [make_step("Wait", 0, 1, problem="2 voters of 3")]}, "Step 'Wait': 2 voters of 3"),
+        (
+            {"snapshot": {**DATA["snapshot"], "manifest": {"flagged": "the index went back"}}},
+            "flagged when it was taken: the index went back",
+        ),
+        (
+            {"snapshot": {**DATA["snapshot"], "rejected": [{"store": "s3://b", "name": "n", "problem": "cut short"}]}},
+            "A newer snapshot could not be used: s3://b/n: cut short",
+        ),
+        (
+            {"secrets": [{**DYNAMIC_CANARY, "lease_revoked": False}]},
+            "issued by database/creds/readonly was not revoked",
+        ),
+    ],
+)
+def test_warnings(changed: dict[str, Any], expected: str) -> None:
+    text = render_text(**changed)
+    assert "! RECOVERED with " in text
+    assert expected in text
+
+
+@pytest.mark.parametrize(
+    ("changed", "expected"),
+    [
+        ({"checks": [{"name": "space", "result": "not checked", "detail": "unknown"}]}, "Not checked: space (unknown)"),
+        ({"secrets": DATA["secrets"][:3], "dynamic_canaries": []}, "No dynamic canary was issued (vault_recovery_dyn"),
+        ({"secrets": DATA["secrets"][:3]}, "The dynamic canaries were not issued: database/creds/readonly."),
+        ({"redundant": None}, "did not check whether the cluster tolerates"),
+    ],
+)
+def test_lists_checks_that_were_not_done(changed: dict[str, Any], expected: str) -> None:
+    text = render_text(**changed)
+    assert expected in text
+    assert "No check was skipped" not in text
+
+
+def test_canary_that_is_unreadable_at_one_node() -> None:
+    secrets = [
+        make_canary("secret/a", NODES[0]),
+        make_canary("secret/a", NODES[1], None, "permission denied"),
+        make_canary("b", NODES[1]),
+    ]
+    text = render_text(secrets=secrets, readable_at=None)
+    assert "b kv2, fields: value - not read ✓ readable secret/a" in text
+    assert "✓ readable ✗ not readable permission denied" in text
+
+
+def test_lists_a_dynamic_canary_that_was_not_issued() -> None:
+    secrets = [make_canary("database/creds/readonly", NODES[0], None, "the database refused")]
+    text = render_text(secrets=secrets, dynamic_canaries=["/database/creds/readonly/"], readable_at=None)
+    assert "database/creds/readonly https://vault-1:8200 ✗ not issued the database refused" in text
+    assert "Canaries on every node No canary was read." in text
+
+
+@pytest.mark.parametrize(
+    ("changed", "expected"),
+    [
+        ({"steps": [make_step("Step", 0, 1)] * 201}, "The JSON record lists all steps."),
+        ({"secrets": [DYNAMIC_CANARY] * 201}, "The JSON record lists all dynamic canaries."),
+        ({"checks": [{"name": "x", "result": "not checked", "detail": "y"}] * 300}, "more. See the JSON record."),
+    ],
+)
+def test_reports_omitted_rows(changed: dict[str, Any], expected: str) -> None:
+    assert expected in render_text(**changed)
+    assert expected not in render_text()
+
+
+def test_hides_secrets() -> None:
+    secrets = [
+        make_canary("secret/a", NODES[0], values={"value": "hunter2"}),
+        {**DYNAMIC_CANARY, "values": {"password": "hunter2"}},
+    ]
+    content = html(make_record(secrets=secrets), "/x")
+    assert "hunter2" not in content
+    assert "readonly/L1" not in content
+
+
+def parse_bars(content: str) -> list[tuple[str | None, float, float]]:
+    (drawing,) = re.findall(r"<svg.*?</svg>", content)
+    root = ElementTree.fromstring(drawing)  # noqa: S314
+    rects = [element for element in root if (element.tag or "").endswith("rect")]
+    return [(element.get("class"), float(element.get("x", "0")), float(element.get("width", "0"))) for element in rects]
+
+
+def test_timeline_is_to_scale() -> None:
+    timeline = parse_bars(html(make_record(), "/x"))
+    assert [kind for kind, _x, _width in timeline] == ["passed"] * 3
+    (_kind1, first_x, choose_width), (_kind2, second_x, restore_width), (_kind3, _x, redundant_width) = timeline
+    assert (restore_width, redundant_width, second_x - first_x) == pytest.approx(
+        (4 * choose_width, 5 * choose_width, choose_width), abs=0.2
+    )
+
+
+def test_timeline_shows_aborted_runs_and_the_time_between_runs() -> None:
+    steps = [make_step("One", 0, 1), make_step("Two", 8, 1, run=2, problem="slow")]
+    timeline = parse_bars(html(make_record(FAILED, ended=10, runs=2, steps=steps, readable_at=None), "/x"))
+    assert [kind for kind, _x, _width in timeline] == ["passed", "skipped", "aborted", "failed"]
+    assert timeline[1][2] == pytest.approx(7 * timeline[0][2], abs=0.5)
+
+
+@pytest.mark.parametrize("reason", Restart)
+def test_timeline_shows_the_whole_name_of_a_step(reason: Restart) -> None:
+    name = f"Restart every node: {reason.value}"
+    content = html(make_record(runs=2, steps=[make_step(name, 0, 1)]), "/x")
+    lines = re.findall(r'<text class="label"[^>]*>(.*?)</text>', content)
+    assert " ".join(lines) == f"1: {name}"
+
+
+def test_page_loads_no_other_resources() -> None:
+    content = html(make_record(), "/x")
+    assert {tag for tag, _attrs in Page(content).tags} & {"script", "link", "img", "iframe", "object", "a"} == set()
+    assert not re.search(r"url\(|@import|src=", content)
+
+
+@given(st.text(min_size=1))
+def test_escapes_all_values(text: str) -> None:
+    hostile = f"</td></pre><script>alert(1)</script>{text}<img src=x onerror=y>\" onload='z' \u202e\ud800"
+    secrets = [
+        {**make_canary(hostile, hostile, hostile, hostile), "fields": [hostile]},
+        {**DYNAMIC_CANARY, "path": hostile, "node": hostile},
+    ]
+    manifest = {
+        "cluster_name": {hostile: hostile},
+        "vault_version": [hostile],
+        "taken_by": {"user": hostile},
+        "flagged": hostile,
+    }
+    hostile_record = {
+        **make_record(FAILED),
+        "problem": hostile,
+        "failed_task": hostile,
+        "operator": hostile,
+        "nodes": [hostile],
+        "versions": {hostile: hostile},
+        "safety_snapshot": hostile,
+        "snapshot": {**DATA["snapshot"], "path": hostile, "store": hostile, "sha256": hostile, "manifest": manifest},
+        "rejected_snapshots": [{"path": hostile, "problem": hostile}],
+        "checks": [{"name": hostile, "result": hostile, "detail": hostile}],
+        "secrets": secrets,
+        "steps": [{**make_step(hostile, 0, 1), "detail": {hostile: hostile, "problem": hostile}}],
+    }
+    content = html(hostile_record, hostile)
+    tags = Page(content).tags
+    assert {tag for tag, _attrs in tags} & {"script", "img"} == set()
+    assert not any(name.startswith("on") for _tag, attrs in tags for name in attrs)
+    assert "\u202e" not in content.encode().decode()
+
+
+@pytest.mark.parametrize("value", ["\x00", "\x1b[2J", "\u202e", "\ud800", "\u2066", "\x85"])
+def test_replaces_unprintable_characters(value: str) -> None:
+    assert printable(f"a{value[0]}b\n\tc") == "a\N{REPLACEMENT CHARACTER}b\n\tc"
+
+
+def test_truncates_long_values() -> None:
+    assert printable("x" * MAX_LENGTH) == "x" * MAX_LENGTH
+    assert printable("x" * (MAX_LENGTH + 1)) == "x" * MAX_LENGTH + " …"
+
+
+class TestUnwritablePage:
+    @pytest.fixture
+    def recovery(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> process.Recovery:
+        monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "root"))
+        recovery = process.Recovery(tmp_path, writes=True)
+        recovery.start(NODES, START)
+        return recovery
+
+    def end(self, recovery: process.Recovery, status: str) -> dict[str, Any]:
+        recovery.step(CANARY_STEP, {}, {}, START + timedelta(seconds=10))
+        return recovery.end(RunResult(status, 900, problem="a\ud800b"), START + timedelta(seconds=20))
+
+    @pytest.mark.parametrize("status", [RECOVERED, FAILED])
+    def test_does_not_change_the_outcome(
+        self, recovery: process.Recovery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, status: str
+    ) -> None:
+        (tmp_path / "recovery-20261124T030020Z.html").mkdir()
+        result = self.end(recovery, status)
+        assert [Path(name).suffix for name in result["record_files"]] == [".json", ".md"]
+        assert read_json(Path(result["record_files"][0]))["status"] == status
+        (warning,) = result["warnings"]
+        assert "Cannot write the HTML recovery report" in warning
+        assert "Is a directory" in warning
+        assert (tmp_path / JOURNAL_FILE).exists() is (status == FAILED)
+        monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "alice"))
+        recovery.start(NODES, START + timedelta(seconds=60))
+
+    def test_template_error_is_a_warning(self, recovery: process.Recovery, monkeypatch: pytest.MonkeyPatch) -> None:
+        def fail_to_render(_record: Any, _directory: str) -> str:
+            raise ImportError("No module named 'jinja2'")
+
+        monkeypatch.setattr(files, "html", fail_to_render)
+        result = self.end(recovery, RECOVERED)
+        assert "No module named 'jinja2'" in result["warnings"][0]
+        assert not result.get("failed")
+
+    def test_replaces_values_that_are_not_unicode(self, recovery: process.Recovery) -> None:
+        result = self.end(recovery, FAILED)
+        assert [Path(name).suffix for name in result["record_files"]] == [".json", ".md", ".html"]
+        assert "warnings" not in result
+        assert "a\N{REPLACEMENT CHARACTER}b" in Path(result["record_files"][2]).read_text(encoding="utf-8")
+
+
+def replay_until(seconds, **fields):
+    return {**DATA["snapshot"], "replay": {"recovered_to": time_at(seconds)}, **fields}
+
+
+def test_the_age_after_a_replay_is_not_the_snapshots():
+    text = render_text(snapshot=replay_until(-100_000, log_notes=["A segment is missing."]))
+    assert "The replayed state was 1 d 3 h old" in text
+    assert [words for words in ("snapshot was", "Age of the snapshot", "from the snapshot") if words in text] == []
+
+
+@pytest.mark.parametrize(("recovered_to", "age"), [(-5, 5), (1, 1), (58, 4), (500, None)])
+def test_a_log_that_grew_after_the_first_start_is_no_fault_of_the_clocks(recovered_to, age):
+    steps = [make_step("Choose the snapshot", 60 * run, 2, run + 1) for run in range(3)]
+    record = make_record(snapshot=replay_until(recovered_to), steps=steps, runs=3, ended=600)
+    assert (record["rpo_seconds"], "clocks" in verdict(record, "rpo")) == (age, age is None)

@@ -1,0 +1,108 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test what the terminal and the record show of a recovery. The hosts and the nodes are simulated."""
+
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import end_steps as end
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import vote_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.plan import Plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.progress import QuorumRun
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import summary_lines
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import host_steps as hosts
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
+    preflight_steps as prepare,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import (
+    NeedsRestart,
+    RestoreRun,
+)
+from unit.vault.recovery.test_report import make_record
+from unit.vault_api.fake import URL
+
+
+@pytest.mark.parametrize("stream", ["msg", "module_stdout", "module_stderr"])
+def test_failed_operation_is_shown_with_its_host_and_cause(monkeypatch, stream):
+    args = {"name": "read_data", "host": {"log_command": "logs --token=Sesame1234"}}
+    task = SimpleNamespace(args=args, check_mode=False, async_val=0, delegate_to="vault-2")
+    connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
+    plugin = vault_recovery_request.ActionModule(task, connection, *[None] * 4)
+    result = {"failed": True, "changed": True, "msg": "No JSON", stream: "python3: not found\nSesame1234"}
+    monkeypatch.setattr(plugin, "_execute_module", Mock(return_value=result))
+    monkeypatch.setattr(vault_recovery_request, "Display", display := Mock())
+    answer = plugin.run(task_vars={})
+    (warning,) = display().warning.call_args.args
+    assert (answer["failed"], answer["changed"]) == (False, False)
+    assert "python3: not found" in answer["error"]
+    assert ("vault-2" in warning, answer["error"] in warning, "Sesame1234" in warning) == (True, True, False)
+
+
+def test_record_names_every_host_of_an_incomplete_lock(start):
+    context = start()
+    context.run.locks = [{"item": f"vault-{n}", "msg": msg} for n, msg in enumerate(["no SSH", "no SSH", "full"])]
+    prepare.lock(context)
+    warning = context.state["steps"][-1]["detail"]["warning"]
+    assert [warning.count(text) for text in ("vault-0", "vault-1", "vault-2", "no SSH", "full")] == [1] * 5
+
+
+def test_record_has_the_stop_command_that_failed(start, monkeypatch):
+    context = start(nodes=[URL, "https://b"])
+    context.state["stopped"] = ["https://b"]
+    context.journal.put(progress := RestoreRun(controls=True))
+    context.answers = [{"item": {"host": "b", "name": "stop"}, "error": "no such unit"}]
+    monkeypatch.setattr(context, "observe", lambda: {"https://b": Node(up=True)})
+    hosts.note_stop(context)
+    assert (progress.controls, context.state["stopped"]) == (False, [])
+    assert "no such unit" in context.state["steps"][-1]["detail"]["problem"]
+
+
+def test_terminal_has_the_result_without_the_steps(start, monkeypatch, capsys):
+    record = make_record()
+    result = {"record": record, "summary": summary_lines(record), "record_files": ["a.html"]}
+    monkeypatch.setattr(end, "end_run", Mock(return_value=result))
+    monkeypatch.setattr(end, "require_canary_step", Mock())
+    end.finish(start())
+    output = capsys.readouterr().out
+    assert ("RECOVERED." in output, record["steps"][0]["name"] in output) == (True, False)
+
+
+@pytest.mark.parametrize(("known", "count"), [({"voters": 2}, "2"), ({}, "at least 1")])
+def test_absent_nodes_are_named_once_with_the_number_of_voters(start, known, count):
+    context = start()
+    plan = {
+        "lost": ["v2", "v3", "v4"],
+        "to_rejoin": ["v2"],
+        "peers": [{"id": "v1", "non_voter": False}, {"non_voter": True}],
+    }
+    context.journal.put(QuorumRun(plan=Plan(**plan), **known))
+    vote_steps.note_absent(context)
+    problem = context.state["steps"][-1]["detail"]["problem"]
+    assert [problem.count(text) for text in (f": {count}.", "v2", "v3", "v4", "old data")] == [1, 0, 1, 1, 1]
+
+
+@pytest.mark.parametrize(
+    ("command", "reset"),
+    [
+        ("systemctl start openbao", "openbao"),
+        ("sudo systemctl restart vault@prod.service && sleep 1", "vault@prod.service"),
+        ("/opt/start-vault", ""),
+    ],
+)
+def test_a_start_lifts_the_start_limit_of_its_unit(monkeypatch, command, reset):
+    plugin = vault_recovery_request.ActionModule(*[None] * 6)
+    monkeypatch.setattr(plugin, "run_hidden", run := Mock())
+    plugin.perform("start", {}, {"start_command": command}, {})
+    prefix = f"systemctl reset-failed {reset} 2> /dev/null; " if reset else ""
+    run.assert_called_once_with(prefix + command)
+
+
+def test_the_restart_after_the_restore_also_counts_as_the_repair(start):
+    context = start()
+    context.journal.put(progress := RestoreRun(fault=NeedsRestart("MISSED_KEYS")))
+    hosts.note_restart(context)
+    assert progress.fault is None

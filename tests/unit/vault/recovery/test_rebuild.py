@@ -1,0 +1,285 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test a recovery onto simulated blank hosts, up to its first change. tests/rebuild has the rest, on real hosts."""
+
+import sys
+from dataclasses import replace
+from datetime import datetime, timezone
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.large_files import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import choose_keys
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import (
+    Context,
+    Terminal,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import (
+    plan_steps,
+    survey,
+    takeover_steps,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.progress import RebuildRun
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import (
+    RunResult,
+    build_record,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import result_lines
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
+from lab.archives import write_archive
+from lab.pki import Authority
+
+IP, OLD_URL = "198.51.100.1", "http://192.0.2.1:8200"
+CONFIG = """
+storage "raft" { path = "/data" }
+listener "tcp" { address = "192.0.2.1:8200" tls_disable = true }
+seal "awskms" { secret_key = "@withheld:key@" }
+"""
+SERVER = {
+    "product": "Vault",
+    "version": "2.0.1",
+    "service": "vault",
+    "program": "/vault",
+    "port": 8200,
+    "tls": [],
+    "names": ["192.0.2.1"],
+    "data_path": "/data",
+    "account": {"name": "vault"},
+    "seal_variables": [],
+    "gaps": [],
+    "rotated_logs": [],
+    "needs": [{"name": "key", "description": "the key", "is_file": False, "is_for_seal": True}],
+    "entries": [
+        {"kind": "large", "path": "/vault", "sha256": "saved", "size": 1, "machine": "x86_64"},
+        {"kind": "config", "path": "/vault.hcl", "content": CONFIG},
+    ],
+}
+LIVING = [{"url": OLD_URL, "cluster_id": "prod"}]
+
+
+def answer(host="a", **changes):
+    facts = {"state": "blank", "evidence": "", "problems": [], "machine": "x86_64", "addresses": [IP], "ip": IP}
+    facts |= {"resolved": {"a": [], "b": []}, "free_bytes": 2**40, "secret_files": [], "large_files": ["saved"]}
+    report = {"survey": facts, "origin_responses": [], "given_secrets": ["key"], "chain": "", "root": "", "ca": ""}
+    for name, value in changes.items():
+        (report if name in report else facts)[name] = value
+    return {"item": {"host": host}, "report": report}
+
+
+@pytest.fixture
+def network(monkeypatch):
+    """Simulate the controller's name resolution, and the answers of the new nodes."""
+    simulated = SimpleNamespace(resolved=[], cluster_id=None)
+    monkeypatch.setattr(survey, "resolve_name", lambda _name: simulated.resolved)
+    monkeypatch.setattr(plan_steps, "query_nodes", lambda *_arguments: [vars(simulated)])
+    monkeypatch.setattr(Context, "observe", lambda _self: {})
+    return simulated
+
+
+@pytest.fixture
+def start(tmp_path, network):
+    def start(*answers, url="", version="2.0.1", **options):
+        hosts = [Host(one["item"]["host"], url) for one in answers]
+        store = {"type": "filesystem", "path": str(tmp_path)}
+        settings = Settings(str(tmp_path / "recovery"), "latest", hosts=hosts, store=store, **options)
+        progress = RebuildRun({"old": SERVER})
+        settings = survey.accept_hosts(settings, progress, answers, {"a": {}, "b": {}})
+        context = opening.start(settings, Terminal(print, print))
+        context.journal.put(progress)
+        context.run.done.append("choose")
+        manifest = {"cluster_id": "prod", "vault_version": version}
+        chosen = {"name": "one.snap", "path": "/one.snap", "manifest": manifest, "passport": {"seal_type": "awskms"}}
+        context.save({"chosen": chosen})
+        return context
+
+    return start
+
+
+def advance(context, **replies):
+    """Answer the questions. Return the first step that needs a host, or the error."""
+    context.terminal = replace(context.terminal, ask=lambda question: replies.get(question["name"]))
+    result = procedures.advance(context, 2)
+    return result.get("msg") or result["request"]["step"]
+
+
+@pytest.mark.parametrize(
+    ("url", "on_controller", "on_host", "address"),
+    [
+        ("", [IP], [IP], "a"),
+        ("", [], [IP], IP),
+        ("", [IP], [], IP),
+        ("", [IP], ["127.0.1.1"], IP),
+        ("", [IP, "192.0.2.1"], [IP], IP),
+        (OLD_URL, [], [], IP),
+    ],
+)
+def test_a_node_gets_only_an_address_that_leads_everyone_to_it(start, network, url, on_controller, on_host, address):
+    network.resolved = on_controller
+    assert start(answer(resolved={"a": on_host}), url=url).nodes == [f"http://{address}:8200"]
+
+
+def test_the_operators_certificate_chooses_the_address(start, network, tmp_path):
+    network.resolved, authority = [IP], Authority(tmp_path / "ca")
+    for_ip, for_other = (authority.issue("x", [name])[0].read_text() for name in (IP, "other"))
+    assert start(answer(resolved={"a": [IP]}, chain=for_ip)).nodes == [f"http://{IP}:8200"]
+    with pytest.raises(RecoveryError, match="vault_server_tls_cert"):
+        start(answer(chain=for_other))
+
+
+@pytest.mark.parametrize("state", ["running", "has_data", "stopped"])
+def test_a_host_with_a_server_is_never_built(start, state, tmp_path):
+    occupied = answer("b", state=state, evidence="EVIDENCE", ip="198.51.100.2")
+    settings = Settings(str(tmp_path / "recovery"), "latest")
+    assert not survey.finds_blank_host(settings, [occupied])
+    assert ("EVIDENCE" in "".join(survey.list_stopped(settings, [occupied]))) == (state != "running")
+    with pytest.raises(RecoveryError, match="on b, EVIDENCE"):
+        start(answer(state="unused"), occupied)
+
+
+def test_a_server_that_an_unfinished_recovery_has_emptied_is_not_replaced(start):
+    unused = answer(state="unused")
+    context = start(unused)
+    assert survey.finds_blank_host(context.settings, [unused])
+    context.journal.record_facts(stopped=["a"])
+    assert not survey.finds_blank_host(context.settings, [unused])
+
+
+@pytest.mark.parametrize(
+    ("variable", "typed", "expected"),
+    [(None, None, False), (None, "rehearsal", False), (None, "takeover", True), (True, None, True)],
+)
+def test_only_the_operator_makes_a_run_a_takeover(start, variable, typed, expected):
+    context = start(answer(), takeover=variable)
+    assert advance(context, takeover=typed) == "install_servers"
+    assert context.takes_over is expected
+
+
+@pytest.mark.parametrize(
+    ("host", "options", "advice"),
+    [
+        ({"machine": "aarch64"}, {}, "vault_binary"),
+        ({"large_files": []}, {}, "vault_binary"),
+        ({}, {"version": "2.1.0"}, "vault_binary"),
+        ({"given_secrets": []}, {}, "vault_recovery_server_secrets"),
+        ({}, {"seal_lost": True}, "vault_escrow_stores"),
+        ({"origin_responses": LIVING}, {}, "vault_recovery_origin_isolated"),
+        ({"origin_responses": LIVING}, {"origin_isolated": True, "takeover": True}, "Stop the source cluster"),
+    ],
+)
+def test_a_run_stops_before_its_first_change(start, host, options, advice):
+    message = advance(start(answer(**host), **options))
+    assert advice in message
+    assert "changed no node" in message
+
+
+def test_the_answers_replace_the_program_and_stay_out_of_the_journal(start):
+    with Path(sys.executable).open("rb") as file:
+        program = identify(file)
+    context = start(answer(machine=program["machine"], large_files=[], given_secrets=[]))
+    assert advance(context, binary=sys.executable, **{"secret key": "hush"}) == "install_servers"
+    assert list(context.run.request["operations"][0]["options"]["files"]) == [program["sha256"]]
+    assert "hush" not in (context.directory / "journal.json").read_text()
+
+
+@pytest.mark.parametrize(
+    ("state", "restore", "cluster_id", "step"),
+    [
+        ("building", None, None, "install_servers"),
+        ("building", "done", None, "inspect"),
+        ("building", None, "made by hand", "inspect"),
+        ("blank", "done", None, "install_servers"),
+    ],
+)
+def test_a_resumed_run_installs_only_until_a_node_has_data(start, network, state, restore, cluster_id, step):
+    network.cluster_id, context = cluster_id, start(answer(state=state))
+    context.state["restore"] = restore
+    assert advance(context) == step
+
+
+def test_a_run_that_was_killed_in_the_takeover_resumes_with_its_snapshot(start):
+    killed = start(answer())
+    takeover_steps.describe_takeover(killed)
+    killed.save()
+    assert start(answer(state="building")).settings.snapshot == "one.snap"
+
+
+@pytest.mark.parametrize(("is_incomplete", "step"), [(False, "wait_redundant"), (True, "leave_note")])
+def test_built_hosts_get_the_note_of_the_restore_even_without_their_agents(start, is_incomplete, step):
+    context = start(answer(), takeover=True)
+    advance(context)
+    context.run.done.append("postcheck")
+    assert procedures.RECOVERY.decide(context).code == "take_over"
+    context.run.done.append("take_over")
+    context.state["has_incomplete_takeover"] = is_incomplete
+    assert procedures.RECOVERY.decide(context).code == step
+
+
+OLD, NEW, TYPED = ({"access_key": name, "secret_key": name} for name in ("old", "new", "typed"))
+
+
+@pytest.mark.parametrize(
+    ("only_reads", "used", "expected"),
+    [
+        (False, OLD, {}),
+        (False, NEW, {"store_credentials": NEW}),
+        (False, {**NEW, "session_token": "t"}, {"store_credentials": TYPED}),
+        (False, {}, {"store_credentials": TYPED}),
+        (True, OLD, {"store_credentials": TYPED}),
+        (True, NEW, {"store_credentials": TYPED, "kit_store_credentials": NEW}),
+    ],
+)
+def test_the_agents_of_a_takeover_get_a_lasting_key_that_writes(only_reads, used, expected):
+    bucket = {"type": "s3", "bucket": "backups"}
+    kit = {"vault_recovery_store": bucket | OLD, "vault_kit_store_credentials": OLD if only_reads else {}}
+    assert choose_keys(kit, {"vault_recovery_store": bucket | used}, lambda _question: "typed") == expected
+
+
+def test_with_ssh_only_the_hosts_need_to_resolve_the_name_of_the_certificate(start, monkeypatch, tmp_path):
+    report = answer(resolved={"a": [IP]}, chain=Authority(tmp_path / "ca").issue("x", ["a"])[0].read_text())
+    with pytest.raises(RecoveryError, match="vault_server_tls_cert"):
+        start(report)
+    monkeypatch.setattr(Route.detour, "has_host", lambda _host: True)
+    assert start(report).nodes == ["http://a:8200"]
+
+
+def test_the_summary_lists_what_is_left_to_do(start, monkeypatch):
+    monkeypatch.setitem(SERVER, "rotated_logs", ["/log/audit.log"])
+    context = start(answer())
+    advance(context)
+    record = build_record(context.journal, RunResult("recovered", 60), datetime.now(timezone.utc))
+    assert sum("/log/audit.log" in line for line in result_lines(record)) == 1
+
+
+def test_a_wrong_login_path_stops_the_recovery_before_a_host_is_changed(start, tmp_path):
+    context, snapshot = start(answer(), drop_leases=["auth/approle"]), tmp_path / "one.snap"
+    write_archive(snapshot, [("sys/expire/id/auth/approle/login/h1", b"lease")])
+    context.state["chosen"].update(path=str(snapshot), sha256=verify_file(snapshot).sha256)
+    assert "auth/approle/login" in advance(context)
+
+
+@pytest.mark.parametrize("has_program", [True, False])
+def test_one_plan_comes_before_the_first_question(start, has_program):
+    with Path(sys.executable).open("rb") as file:
+        lacks_program = {"machine": identify(file)["machine"], "large_files": []}
+    context, screen = start(answer(**({} if has_program else lacks_program))), []
+    context.state["chosen"]["passport"]["sealed_namespaces"] = 1
+    replies = {"seal": "yes", "binary": sys.executable, "takeover": "takeover"}
+
+    def ask(question):
+        screen.append("QUESTION")
+        return replies[question["name"]]
+
+    context.terminal = Terminal(screen.append, screen.append, ask=ask)
+    assert procedures.advance(context, 2)["request"]["step"] == "install_servers"
+    plan, _question, rest = " ".join(screen).partition("QUESTION")
+    for fact in ("1 blank host", "one.snap", "writes are lost", "as on old", "own seal: 1", "In a rehearsal"):
+        assert (plan.count(fact), fact in rest) == (1, False), screen
+    assert (" The program is " in rest) is not has_program
+    assert "/vault.hcl" not in plan + rest

@@ -1,0 +1,91 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test how a recovery reads and checks its variables."""
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
+from unit.planted_secrets import SECRET
+from unit.vault_api.fake import OTHER, URL
+
+STORE = {"type": "filesystem", "path": "/backups"}
+TRANSIT = {"vault_server_seal_type": "transit", "vault_server_seal_options": {"address": "https://transit"}}
+INVENTORY = {
+    "groups": {"vault": ["one"]},
+    "hostvars": {"one": {"vault_api_addr": f"{URL}/", **TRANSIT}, "dr": {"vault_api_addr": OTHER}},
+}
+
+
+def read(inventory=INVENTORY, **options):
+    return read_settings({"directory": "/work", "snapshot": "/backups", **options}, inventory)
+
+
+@pytest.mark.parametrize(
+    ("options", "variable"),
+    [
+        ({"inventory": {"groups": {}}}, "vault_recovery_nodes"),
+        ({"inventory": {**INVENTORY, "hostvars": {"one": {}}}}, "vault_api_addr"),
+        ({"nodes": [URL, ""]}, "vault_recovery_nodes"),
+        ({"drop_leases": "database/creds/login"}, "vault_recovery_drop_leases"),
+        ({"drop_leases": ["auth/approle/login", "auth/token/create"]}, "vault_recovery_drop_leases"),
+        ({"nodes": "vault-1"}, "vault_recovery_nodes"),
+        ({"canaries": "kv/a,kv/b"}, "vault_recovery_canaries"),
+        ({"nodes": [f"https://user:{SECRET}@vault-1:8200"]}, "vault-1:8200"),
+        ({"nodes": [f"{URL}/?token={SECRET}"]}, "vault-1:8200"),
+        ({"snapshot": ""}, "vault_recovery_snapshot"),
+        ({"snapshot": "latest"}, "vault_store"),
+        ({"directory": ""}, "vault_recovery_directory"),
+        ({"auth": {"secretid": SECRET}}, "secretid"),
+        ({"auth": {SECRET: None}}, "vault_recovery_auth"),
+        ({"auth": {f"token:{SECRET}": "a"}}, "vault_recovery_auth"),
+        ({"accept_risks": "leases,typo"}, "typo"),
+        ({"rto": "soon"}, "rto"),
+    ],
+)
+def test_mistake_is_named_without_its_secret(options, variable):
+    with pytest.raises(RecoveryError, match=variable) as caught:
+        read(**options).check()
+    assert SECRET not in str(caught.value)
+
+
+def test_mistake_creates_no_file(start, tmp_path):
+    with pytest.raises(RecoveryError, match=r"vault_store.*vault_recovery_auth"):
+        start(snapshot="latest", auth={"typo": "a"})
+    assert not list(tmp_path.iterdir())
+
+
+def test_strings_of_the_command_line_are_converted():
+    settings = read(origin_isolated="false", rto="60", accept_risks="leases", auth={"password": 1234})
+    settings.check()
+    assert (settings.origin_isolated, settings.rto, settings.accepted_risks) == (False, 60, ["leases"])
+    assert (settings.auth, settings.hosts) == ({"password": "1234"}, [Host("one", URL, "", "https://transit")])
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "store", "expected"),
+    [("a.snap", {}, "{}/a.snap"), ("a.snap", STORE, "a.snap"), ("old/a.snap", STORE, "{}/old/a.snap")],
+)
+def test_paths_are_relative_to_the_current_directory(tmp_path, monkeypatch, snapshot, store, expected):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PWD", "/")
+    settings = read(snapshot=snapshot, store=store, directory="work")
+    assert (settings.snapshot, settings.directory) == (expected.format(tmp_path), f"{tmp_path}/work")
+    assert settings.from_store is (expected == snapshot)
+
+
+def test_drill_drops_the_options_that_point_to_production():
+    drill = {"hosts": ["dr"], "directory": "/drill", "lock_id": "id", "rto": 1}
+    settings = read(nodes=[URL], confirm="prod", metrics_file="/m.prom", resolve={"a": "b"}, drill=drill)
+    assert (settings.nodes, settings.confirm, settings.metrics_file, settings.resolve) == ([], "", "", {})
+    assert ([host.url for host in settings.hosts], settings.directory) == ([OTHER], "/drill")
+
+
+def test_only_a_recovery_drops_leases():
+    settings = read(drop_leases="/auth/approle/login/")
+    sites = [Host("one", URL, site="a"), Host("dr", OTHER, site="b")]
+
+    assert settings.drop_leases == ["auth/approle/login"]
+    assert settings.for_drill([], "/drill", "", 1).drop_leases == []
+    assert settings.for_failover(sites, {"to": "b", "directory": "/work"}).drop_leases == []
