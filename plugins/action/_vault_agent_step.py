@@ -17,11 +17,11 @@ from ansible.module_utils.basic import missing_required_lib
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.site_state import site_state
 from ansible_collections.custodes.security_dr.plugins.filter.unit_documentation import unit_documentation
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.first_runs import make_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import OUTDATED
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import make_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_jobs import (
     SECRET_ID,
     FirstRuns,

@@ -54,9 +54,9 @@ problems:
 import json
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.program import AGENT
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import DataError, load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.program import AGENT
 
 
 def _ask_agent(module: SecurityDrModule) -> dict[str, Any]:

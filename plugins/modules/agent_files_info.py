@@ -60,13 +60,13 @@ user:
 
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import (
     UNITS_DIRECTORY,
     inline_secrets,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.service_files import check_service_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.service_files import check_service_files
 
 
 def main() -> None:

@@ -77,8 +77,9 @@ sha256:
 import hashlib
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program, zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
 
 
 def main() -> None:

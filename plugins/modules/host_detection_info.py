@@ -126,8 +126,6 @@ import os
 import time
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
@@ -135,6 +133,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed 
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import inline_secrets
 
 
 def main() -> None:

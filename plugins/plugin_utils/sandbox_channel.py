@@ -21,11 +21,11 @@ from urllib.parse import urlsplit
 
 from ansible.errors import AnsibleError
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.first_runs import limit_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RestoredNodeError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import limit_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_environment import INTERPRETER
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import sandbox_jobs
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (

@@ -18,7 +18,6 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
     FileError,
@@ -27,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultAuthError,
     VaultPermissionError,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job

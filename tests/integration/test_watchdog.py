@@ -15,7 +15,8 @@ from typing import Any, NamedTuple
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program, zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
 from lab.alertmanager import Alertmanager
 from lab.processes import wait_for
 from lab.prometheus import Prometheus

@@ -9,8 +9,8 @@ import subprocess
 import sys
 import time
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program as agent_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import program as agent_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log import metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import snapshot_policy
 

@@ -17,8 +17,9 @@ from typing import Any
 
 import msgpack
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program, zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import chunks
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
 from lab.local_pipeline import LocalPipeline
 from lab.log_backends import Backend, HttpBackend, SearchBackend, count_numbers, create_backend
 from lab.log_backlog import DROPPED, number_lines

@@ -14,9 +14,9 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import SECRET_OPTIONS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import SECRET_OPTIONS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.credentials import CREDENTIALS

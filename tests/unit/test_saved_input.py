@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import certificates
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import tls, transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import endpoints
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import Bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth

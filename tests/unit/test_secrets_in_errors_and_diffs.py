@@ -16,7 +16,6 @@ import yaml
 from ansible.errors import AnsibleFilterError
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.filter.resolved import resolved
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     AlertingError,
     ConfigError,
@@ -38,6 +37,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.redactio
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import mask_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import Bucket, make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.failures import from_response
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth

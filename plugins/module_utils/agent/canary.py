@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
 from ..base.text import escape_line
-from .config import enable_site_packages, read_config
+from ..services.config import enable_site_packages, read_config
 
 if TYPE_CHECKING:
     import argparse

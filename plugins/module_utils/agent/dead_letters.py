@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
-from .config import read_config
+from ..services.config import read_config
 
 if TYPE_CHECKING:
     import argparse

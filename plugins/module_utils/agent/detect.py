@@ -19,8 +19,8 @@ from ..base.errors import ConfigError, CustodesError, FileError
 from ..base.files import new_file, read_regular
 from ..base.renamed import REPORTS, with_earlier_keys
 from ..base.untrusted import MAX_BYTES
+from ..services.config import read_config
 from .client import SOCKET_VARIABLE
-from .config import read_config
 from .version import VERSION
 
 if TYPE_CHECKING:

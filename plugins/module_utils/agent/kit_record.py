@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError, FileError
 from ..base.files import read_regular
-from .config import enable_site_packages, read_config, switch_to_directory_owner, use_agent_proxies
+from ..services.config import enable_site_packages, read_config, switch_to_directory_owner, use_agent_proxies
 from .snapshot import CONFIG, FAILED, OK
 
 if TYPE_CHECKING:

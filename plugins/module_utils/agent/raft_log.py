@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError, FileError
 from ..base.text import escape_line
-from .config import enable_site_packages, read_config, switch_to_directory_owner
+from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
 from .snapshot import CONFIG, FAILED, OK
 
 if TYPE_CHECKING:
@@ -45,9 +45,9 @@ class RaftLog:
         enable_site_packages()
         # Each command imports its own dependencies: detection must run without hvac.
         from ..base.run_lock import locked  # noqa: PLC0415
+        from ..vault.backup.log_node import OwnNode  # noqa: PLC0415
         from ..vault.raft_log.service import Service  # noqa: PLC0415
         from ..vault.raft_log.status import Mailbox  # noqa: PLC0415
-        from .raft_log_node import OwnNode  # noqa: PLC0415
 
         def report(message: str) -> None:
             out.write(escape_line(message) + "\n")
@@ -79,7 +79,7 @@ def watch_mounts(config: Mapping[str, Any]) -> Callable[[], bool]:
 
     With SELinux, the unit mounts single files of /etc. If the host replaces one, the mount keeps the deleted file.
     """
-    from .service_files import find_paths  # noqa: PLC0415
+    from ..services.service_files import find_paths  # noqa: PLC0415
 
     paths = ["/etc/hosts", "/etc/resolv.conf"]
     paths += [path for option, path in find_paths(config) if option != "path"]

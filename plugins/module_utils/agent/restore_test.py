@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 from ..base.errors import ConfigError, CustodesError
 from ..base.text import escape_line
 from ..base.untrusted import load_json
-from .config import enable_site_packages, read_config
+from ..services.config import enable_site_packages, read_config
 
 if TYPE_CHECKING:
     import argparse

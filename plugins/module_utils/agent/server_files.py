@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from typing import IO, TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import ConfigError, CustodesError
-from .config import enable_site_packages, read_config, switch_to_directory_owner
+from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
 
 if TYPE_CHECKING:
     import argparse

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Optional, TextIO
 from ..base.errors import ConfigError, CustodesError
 from ..base.renamed import RESULTS, with_earlier_keys
 from ..base.text import escape_line
-from .config import enable_site_packages, read_config, switch_to_directory_owner
+from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
 
 if TYPE_CHECKING:
     import argparse

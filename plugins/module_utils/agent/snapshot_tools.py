@@ -17,6 +17,7 @@ from ..base.errors import ConfigError, CustodesError, StoreError
 from ..base.files import explain, read_secret
 from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
+from ..services.config import read_config
 from ..vault.catalog import diff
 from ..vault.catalog.choice import CANDIDATES
 from ..vault.catalog.fetch import FetchResult, describe_foreign, fetch
@@ -28,7 +29,6 @@ from ..vault.stores import open_store
 from ..vault.stores.base import Store
 from ..vault.stores.metered import MeteredStore
 from ..vault.stores.options import is_url, locate_snapshot, parse_store, parse_stores
-from .config import read_config
 
 Result = tuple[dict[str, Any], list[str]]
 """The JSON result with the field ``ok``, and the lines for a terminal."""

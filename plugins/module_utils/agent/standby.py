@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 from ..base.errors import BusyError, ConfigError, CustodesError
 from ..base.text import escape_line
-from .config import enable_site_packages, read_config, switch_to_directory_owner
+from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
 from .snapshot import CONFIG, FAILED, OK, Snapshot
 
 if TYPE_CHECKING:

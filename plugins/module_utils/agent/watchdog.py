@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 from ..base.errors import ConfigError, CustodesError
 from ..base.renamed import REPORTS, with_earlier_keys
 from ..base.text import escape_line
-from .config import read_config
+from ..services.config import read_config
 from .version import VERSION
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ import time
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, raft_log, raft_log_node, snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, raft_log, snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import BusyError, SnapshotError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import (
@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup 
     restore_note,
     state,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import log_node as raft_log_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.status import Mailbox
 from unit.closed_port import CLOSED
 

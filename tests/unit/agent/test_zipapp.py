@@ -15,8 +15,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program, zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
 from unit.modules.runner import Runner
 
 Build = Callable[..., bytes]

@@ -13,11 +13,11 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import _read_credential
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import files, service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import _read_credential
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from unit.local_attacker import SECRET, UID, Attacker, start_attacker
 from unit.vault_api.fake import FakeVault

@@ -16,8 +16,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import program
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import (
     files,
     owned_files,
@@ -31,6 +29,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import append_to_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import (
     JOURNAL_FILE,
     Journal,

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import detect, program, zipapp
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import detect, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import (
     host_scan,
     job,
@@ -33,6 +33,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
 from lab.processes import wait_for
 from unit.detection.proc_tree import Tree
 from unit.detection.test_detection_job import Host, get_rules

@@ -12,8 +12,8 @@ import pytest
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.modules import agent_service
-from unit.agent.fake_host import CONFIG, CREDENTIALS, SERVICE, UNITS, FakeHost
 from unit.modules.runner import Runner
+from unit.services.fake_host import CONFIG, CREDENTIALS, SERVICE, UNITS, FakeHost
 
 SECRET = CREDENTIALS["chat-url"]
 

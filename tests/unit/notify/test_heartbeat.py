@@ -12,11 +12,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, desired_state, snapshot
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import desired_state
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import job
 from lab.receiver import CLOSE, HANG, Receiver
 

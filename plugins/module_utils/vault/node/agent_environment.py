@@ -19,14 +19,14 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypedDict
 
-from ...agent.program import HOME
 from ...base.directories import open_directory
 from ...base.errors import ServiceError
 from ...base.files import explain
 from ...base.paths import remove_file, remove_tree, set_up_directory
 from ...base.text import shorten_output
 from ...base.untrusted import load_json
-from .agent_needs import Run
+from ...services.needs import Run
+from ...services.program import HOME
 
 INTERPRETER = f"{HOME}/venv/bin/python"
 SYSTEM_PYTHON = "/usr/bin/python3"

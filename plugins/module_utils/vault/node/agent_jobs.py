@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The work that the controller plans for a host, and that agent/deployment.py does there."""
+"""The work that the controller plans for a host, and that vault/deployment/job.py does there."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import PurePath
 
-from ...agent.program import AGENT
+from ...services.program import AGENT
 from ...vault_api.sites.record import STAGE_DIRECTORY
 
 SNAPSHOT_USER = "custodes-snapshot"

@@ -10,10 +10,10 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from ...agent.program import AGENT
 from ...base.errors import FileError, RecoveryError
 from ...base.files import read_json
 from ...base.text import shorten_output
+from ...services.program import AGENT
 from .agent_units import name_raft_log_service
 
 HOME = Path("/etc/custodes")

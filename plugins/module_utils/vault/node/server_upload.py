@@ -12,11 +12,11 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-from ...agent.program import AGENT
 from ...base.errors import FileError, ServiceError
 from ...base.files import read_json
 from ...base.text import shorten_output
 from ...base.untrusted import load_json
+from ...services.program import AGENT
 from ..stores.identity import identify
 
 

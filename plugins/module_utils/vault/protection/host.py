@@ -20,6 +20,7 @@ from ...base.formats import check_format
 from ...base.programs import find_installed
 from ...base.text_files import select_certificates
 from ...base.untrusted import load_json
+from ...services.needs import has_fapolicyd, read_systemd_version
 from ...vault_api.configuration import Configuration, is_true, list_config_paths
 from ...vault_api.products import parse_version, read_variable
 from ...vault_api.sites.record import RECORD_FILE, STAGE_DIRECTORY
@@ -28,7 +29,6 @@ from ..catalog.history import History, read_history
 from ..node.agent_environment import Python, describe_python
 from ..node.agent_files import SavedFile, save_files
 from ..node.agent_jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID
-from ..node.agent_needs import has_fapolicyd, read_systemd_version
 from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND
 from ..node.backup_agent import find_archiver_problem, find_timer_problem
 from ..node.own_addresses import list_own_addresses

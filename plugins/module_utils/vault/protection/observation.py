@@ -13,6 +13,7 @@ from datetime import datetime, timezone
 from typing import Any, TypeVar
 
 from ...base.errors import CustodesError, ProtectionError, VaultAuthError, VaultPermissionError
+from ...services.needs import FAPOLICYD_ADVICE
 from ...vault_api.client import VaultClient
 from ...vault_api.failures import check_raft
 from ...vault_api.login import auth
@@ -29,7 +30,6 @@ from ..catalog.history import EMPTY, History, judge_newest, read_history
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
 from ..catalog.proven import Standing, find_escrow_proofs
 from ..catalog.request import Request
-from ..node.agent_needs import FAPOLICYD_ADVICE
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.spec import StoreSpec, read_stores

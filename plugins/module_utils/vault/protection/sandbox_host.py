@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
-from ...agent.config import read_config
 from ...base.errors import RestoredNodeError
+from ...services.config import read_config
 from ...settings.declaration import Options
 from ..catalog.escrows import locate_escrow
 from ..node.agent_environment import INTERPRETER

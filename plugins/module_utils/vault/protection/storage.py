@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from ...agent.config import CREDENTIAL_SUFFIX, use_agent_proxies
+from ...services.config import CREDENTIAL_SUFFIX, use_agent_proxies
 from ...settings.declaration import Options
 from ..kit.content import read_certificates
 from ..stores.credentials import CREDENTIALS

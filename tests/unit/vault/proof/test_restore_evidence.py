@@ -14,7 +14,7 @@ from datetime import datetime, timezone
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, first_runs, snapshot
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ContentError, RestoredNodeError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.restore_schedule import (
@@ -32,6 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     RESTORE,
     make_trial,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment import first_runs
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import agent_units
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.local_server import run_program

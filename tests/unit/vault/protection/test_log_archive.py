@@ -9,11 +9,11 @@ from datetime import UTC, datetime
 from pathlib import PurePath
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.deployment import Deployment
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.first_runs import prove_log
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.objective import Objective
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import prove_log
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.job import Deployment
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_files import save_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import log_archive
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.agent import (

@@ -8,11 +8,11 @@ import json
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import format_for_diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import format_for_diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import Fit, locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import EMPTY
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import (

@@ -13,11 +13,11 @@ from datetime import datetime
 from typing import Any
 
 from ....base.errors import ConfigError
+from ....services.needs import check_credential_support
 from ....settings.declaration import Basis, Options
 from ....vault_api.own_objects import AUTH_MOUNT, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
 from ...backup.objective import derive_plan, explain_refusal
 from ...node.agent_jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID, SPARE_SECRET_ID
-from ...node.agent_needs import check_credential_support
 from ...stores.credentials import CREDENTIALS
 from ...stores.spec import StoreSpec
 from .. import storage

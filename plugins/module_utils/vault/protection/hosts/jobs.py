@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-from ....agent.service_files import find_paths
+from ....services.service_files import find_paths
 from ....settings.declaration import Options
 from ....vault_api.login.snapshot_access import Access
 from ...node.agent_jobs import SECRET_ID, RestoreTestJob, SnapshotJob

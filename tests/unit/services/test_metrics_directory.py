@@ -9,14 +9,14 @@ import shutil
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import snapshot_service
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import DesiredState, Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.metrics_directory import follow_exporter
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.service import Service
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.exporter import DEFAULT_DIRECTORY
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import DesiredState, Host
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.metrics_directory import follow_exporter
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.service import Service
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment import snapshot_service
 from tools.checkout import ROOT
-from unit.agent.fake_host import SERVICE, UNITS, FakeHost
 from unit.detection.tree import Tree
+from unit.services.fake_host import SERVICE, UNITS, FakeHost
 from unit.vault.protection import estate as simulation
 from unit.vault.protection.test_agent_settings import build_job
 from unit.vault.protection.test_later_runs import KEY

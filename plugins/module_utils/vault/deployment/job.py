@@ -11,21 +11,21 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 
-from ..base.install import build_diff
-from ..base.paths import set_up_directory
-from ..vault.backup.restore_note import RestoreNote, write_note
-from ..vault.node import agent_environment as environment
-from ..vault.node.agent_files import SavedFile, restore_files
-from ..vault.node.agent_jobs import SECRET_ID, Job, RestoreTestJob
-from ..vault.node.agent_units import name_raft_log_service
-from ..vault.node.packages import install_bubblewrap
-from ..vault.sandbox.bubblewrap import find_obstacle
-from ..vault_api.sites.record import write_site
-from .desired_state import CONFIG_DIRECTORY, UNITS_DIRECTORY, DesiredState, File, Host
+from ...base.install import build_diff
+from ...base.paths import set_up_directory
+from ...services.desired_state import CONFIG_DIRECTORY, UNITS_DIRECTORY, DesiredState, File, Host
+from ...services.program import AGENT, Builder
+from ...services.service import CommandRunner, Outcome, Service
+from ...vault_api.sites.record import write_site
+from ..backup.restore_note import RestoreNote, write_note
+from ..node import agent_environment as environment
+from ..node.agent_files import SavedFile, restore_files
+from ..node.agent_jobs import SECRET_ID, Job, RestoreTestJob
+from ..node.agent_units import name_raft_log_service
+from ..node.packages import install_bubblewrap
+from ..sandbox.bubblewrap import find_obstacle
 from .log_service import remove_log_service
-from .program import AGENT, Builder
 from .removal import remove_agent
-from .service import CommandRunner, Outcome, Service
 from .snapshot_service import SnapshotService
 
 

@@ -11,8 +11,8 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.service_files import check_service_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.service_files import check_service_files
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can switch to another user")
 

@@ -4,7 +4,7 @@
 """Test what the removal of the snapshot agent leaves on a host. systemd is simulated."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.removal import remove_agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.removal import remove_agent
 from unit.vault.kit.test_kit import plant, read_all
 
 SHARED = {"usr/local/bin/custodes": "", "opt/custodes/venv/bin/python": "", "etc/custodes/vault-ca.pem": ""}

@@ -14,26 +14,26 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ..base.errors import BusyError, ConfigError, FileError, SnapshotError
-from ..base.files import new_file
-from ..base.times import parse_exact_time, parse_time
-from ..base.untrusted import sanitize
-from ..vault.backup import job, restore_note, state
-from ..vault.backup.download import Source
-from ..vault.backup.log_retention import prune_log
-from ..vault.backup.own_site import OwnSite, read_own_record
-from ..vault.backup.settings import LOG_KEEP_DAYS, Settings
-from ..vault.raft_log.archive import Archive, name_owner
-from ..vault.raft_log.chain import Member
-from ..vault.raft_log.files import NodeLog
-from ..vault.raft_log.proof import MAX_SPOOL_BYTES
-from ..vault.raft_log.service import Leader, Options
-from ..vault.raft_log.shipper import OwnSnapshot
-from ..vault.raft_log.status import Mailbox
-from ..vault.snapshot.archive import SnapshotInfo
-from ..vault.stores.options import parse_stores
-from ..vault_api.client import VaultClient
-from ..vault_api.login import auth
+from ...base.errors import BusyError, ConfigError, FileError, SnapshotError
+from ...base.files import new_file
+from ...base.times import parse_exact_time, parse_time
+from ...base.untrusted import sanitize
+from ...vault_api.client import VaultClient
+from ...vault_api.login import auth
+from ..raft_log.archive import Archive, name_owner
+from ..raft_log.chain import Member
+from ..raft_log.files import NodeLog
+from ..raft_log.proof import MAX_SPOOL_BYTES
+from ..raft_log.service import Leader, Options
+from ..raft_log.shipper import OwnSnapshot
+from ..raft_log.status import Mailbox
+from ..snapshot.archive import SnapshotInfo
+from ..stores.options import parse_stores
+from . import job, restore_note, state
+from .download import Source
+from .log_retention import prune_log
+from .own_site import OwnSite, read_own_record
+from .settings import LOG_KEEP_DAYS, Settings
 
 RECOVERY_LOCK = "/run/vault-recovery.lock"
 

@@ -14,20 +14,20 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
-from ..base.errors import FileError, ServiceError
-from ..base.files import read_json
-from ..base.journal import read_last_run
-from ..base.service_paths import Permissions, ensure_directory
-from ..vault.backup.state import STATE
-from ..vault.node.agent_environment import INTERPRETER
-from ..vault.node.agent_jobs import SnapshotJob
-from ..vault.node.agent_messages import LOGIN_FAILED
-from ..vault.node.agent_units import SNAPSHOT_USER, name_raft_log_service
-from ..vault_api.sites.record import STAGE_DIRECTORY
-from .desired_state import DesiredState, File
+from ...base.errors import FileError, ServiceError
+from ...base.files import read_json
+from ...base.journal import read_last_run
+from ...base.service_paths import Permissions, ensure_directory
+from ...services.desired_state import DesiredState, File
+from ...services.program import AGENT, Builder
+from ...services.service import CommandRunner, Outcome, Service
+from ...vault_api.sites.record import STAGE_DIRECTORY
+from ..backup.state import STATE
+from ..node.agent_environment import INTERPRETER
+from ..node.agent_jobs import SnapshotJob
+from ..node.agent_messages import LOGIN_FAILED
+from ..node.agent_units import SNAPSHOT_USER, name_raft_log_service
 from .log_service import remove_log_service
-from .program import AGENT, Builder
-from .service import CommandRunner, Outcome, Service
 
 _SHARED_STATE = "/var/lib/custodes"
 """Host detection and the watchdog keep their state here, so the agent's user must not own this directory."""

@@ -8,8 +8,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 
-from ...agent.program import AGENT, HOME
-from ...base.errors import ServiceError
+from ..base.errors import ServiceError
+from .program import AGENT, HOME
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
 

@@ -38,7 +38,7 @@ from ..base.renamed import AGENT_UNITS
 from ..base.run_lock import LOCK
 from ..base.times import to_unix_time
 from ..base.untrusted import load_json
-from ..vault.node import agent_needs
+from . import needs as agent_needs
 from . import program
 from .desired_state import (
     CONFIG_DIRECTORY,

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ..base.errors import ServiceError
-from ..base.owned_files import put
-from ..base.paths import discard_tree
-from ..vault.node.agent_units import name_raft_log_service
-from ..vault.raft_log import metrics
-from ..vault.raft_log.status import Mailbox
-from .desired_state import UNITS_DIRECTORY, Host
-from .service import CommandRunner
+from ...base.errors import ServiceError
+from ...base.owned_files import put
+from ...base.paths import discard_tree
+from ...services.desired_state import UNITS_DIRECTORY, Host
+from ...services.service import CommandRunner
+from ..node.agent_units import name_raft_log_service
+from ..raft_log import metrics
+from ..raft_log.status import Mailbox
 
 
 def remove_log_service(config: Mapping[str, Any], run: CommandRunner, host: Host, *, writes: bool = True) -> list[str]:

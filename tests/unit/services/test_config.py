@@ -12,8 +12,8 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import config
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import ConfigError, read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import config
+from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import ConfigError, read_config
 from unit.local_attacker import start_attacker
 
 SECRET = "s.do-not-show-me"

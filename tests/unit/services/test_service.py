@@ -12,11 +12,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent import desired_state, service
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.records import BY_DIRECTORY
-from unit.agent.fake_host import CONFIG, CREDENTIALS, SERVICE, TIMER, UNITS, FakeHost, Killed, backdate
+from ansible_collections.custodes.security_dr.plugins.module_utils.services import desired_state, service
+from unit.services.fake_host import CONFIG, CREDENTIALS, SERVICE, TIMER, UNITS, FakeHost, Killed, backdate
 
 AGENT, CONFIG_FILE = "/usr/local/bin/custodes", "/etc/custodes/detect.json"
 SECRET = "/etc/custodes/credentials/chat-url"
