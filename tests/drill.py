@@ -13,7 +13,7 @@ import sys
 import time
 import webbrowser
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.charts import duration
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.charts import duration
 from lab import Lab, LabError
 from lab.binaries import server
 from lab.drill import DrillLab

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check the hosts, the tags and the variables of a run. See base/selection.py and settings/near_misses.py."""
+"""Check the hosts, the tags and the variables of a run. See base/playbooks/selection.py and settings/near_misses.py."""
 
 from __future__ import annotations
 
@@ -13,8 +13,12 @@ from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.inventory_files import find_problems
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.selection import Needs, Selection, find_refusal
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.inventory_files import find_problems
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.selection import (
+    Needs,
+    Selection,
+    find_refusal,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses

@@ -14,8 +14,7 @@ from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.user import user_name
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.accepted import parse_ids
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.user import user_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import (
     acceptance,
     answers,
@@ -25,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fle
     view,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.settings import AssessmentSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.accepted import parse_ids
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbooks
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, match_hosts, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start

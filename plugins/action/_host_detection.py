@@ -13,7 +13,7 @@ from typing import Any
 from ansible.errors import AnsibleActionFail, AnsibleConnectionFailure
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_values, mask_values
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import list_values, mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import one_line

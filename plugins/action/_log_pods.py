@@ -22,14 +22,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.options import BACKEND_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.search import Backend
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.pipeline import validate_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.pods import (
     chart,
     daemon_set,
     marker_pods,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import Backend
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.pipeline import validate_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl, ask_to_apply
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl_objects import apply_objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import pin_context

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     ConfigError,
     CustodesError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.programs import find_installed
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.programs import find_installed
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import parse_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.settings import (

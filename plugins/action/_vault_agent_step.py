@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.text imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import OUTDATED
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import make_escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_jobs import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import (
     SECRET_ID,
     FirstRuns,
     Job,

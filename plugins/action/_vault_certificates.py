@@ -16,8 +16,8 @@ from ansible import constants
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_request import explain
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import own_pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import get_alt_names, matches_host

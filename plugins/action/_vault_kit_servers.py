@@ -14,7 +14,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import (
     recall_servers,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import moves, saved_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import moves
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit import saved_servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.identity import identify
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import Registered, collect_hosts
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action

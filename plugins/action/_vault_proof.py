@@ -17,7 +17,7 @@ from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_values, mask_values
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import list_values, mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.controller import check_controller

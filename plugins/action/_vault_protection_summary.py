@@ -20,10 +20,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.settings import ReportSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import explain_missing_note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.namespace import recall_namespace
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import moves, saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.access import (
     choose_assessment_login,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import moves
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit import saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import record as pod_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.plan import CronJob
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.target import open_kubectl

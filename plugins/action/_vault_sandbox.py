@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the place of a run's sandbox. The decision is in module_utils/vault/protection/sandbox_place.py."""
+"""Find the place of a run's sandbox. The decision is in module_utils/vault/protection/proving/sandbox_place.py."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_bool
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_environment import Python
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.placement import ON_NODES
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.sandbox_jobs import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import Python
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.placement import ON_NODES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.sandbox_jobs import (
     SECRETS_DIRECTORY,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.sandbox_place import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.sandbox_place import (
     Candidate,
     choose_place,
 )

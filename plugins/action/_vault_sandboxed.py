@@ -20,9 +20,9 @@ from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, EscrowError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import is_hidden
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import AUTH_SPEC, CONNECTION_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import sandbox_operations as operations
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
@@ -37,7 +37,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
     compare_snapshots,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.sandbox_jobs import identify_live
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.sandbox_jobs import (
+    identify_live,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import MANIFEST_SUFFIX

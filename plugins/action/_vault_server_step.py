@@ -11,8 +11,8 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.large_files import identify
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.saved_server import Entry, select
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.large_files import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.saved import Entry, select
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.streams import open_large
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded

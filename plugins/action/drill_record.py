@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, earlier

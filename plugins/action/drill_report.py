@@ -9,8 +9,12 @@ from datetime import date, datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import (
+    explain,
+    new_file,
+    read_regular,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, new_file, read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain

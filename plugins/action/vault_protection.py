@@ -14,11 +14,11 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, ProtectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import History
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import pod_proof, proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.preparation import Preparation
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import pod_proof, proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import ask_for_token
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR

@@ -14,8 +14,8 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import empty_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import (
     has_credentials,
     normalize_address,

@@ -24,8 +24,8 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconf
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import list_named_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import list_named_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC, register_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import drop_backup_options

@@ -40,7 +40,7 @@ _value:
 
 def comparison_page(result: Mapping[str, Any]) -> str:
     """Return the page."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
+    from ansible_collections.custodes.security_dr.plugins.module_utils.report import frame as page
 
     template = page.Page(Path(page.__file__).parents[1] / "vault" / "objects" / "comparison.html.j2")
     return template.render(f"Comparison of {result['cluster']['name']} with a snapshot", result=result)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.command_output import hide_in_output
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.command_output import hide_in_output
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
 
 DOCUMENTATION = r"""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import find_inline_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import find_inline_secrets
 
 DOCUMENTATION = r"""
 name: inline_secrets

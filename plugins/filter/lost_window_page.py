@@ -41,7 +41,7 @@ _value:
 
 def lost_window_page(result: Mapping[str, Any]) -> str:
     """Return the page."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.base import page
+    from ansible_collections.custodes.security_dr.plugins.module_utils.report import frame as page
     from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import kinds
     from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import duration
 

@@ -43,7 +43,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from ansible.errors import AnsibleFilterError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import hide_url
 
 
 def resolved(targets: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:

@@ -49,7 +49,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 
 def site_state(content: str, host: str, groups: Mapping[str, Sequence[str]]) -> dict[str, Any]:
     """Return the fields ``stopped`` and ``active_hosts``."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import parse_json
+    from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import parse_json
     from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites import record as sites
 
     source = f"{sites.RECORD_FILE} on {host}"

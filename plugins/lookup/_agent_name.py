@@ -31,7 +31,9 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.saved_agent import SavedAgent
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit.saved_agent import (
+    SavedAgent,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import (
     choose_directory,
     read_agent_settings,

@@ -39,7 +39,7 @@ from ansible import constants
 from ansible.errors import AnsibleError, AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.open_project import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.open_project import (
     advise_private_copy,
     is_open_project,
 )

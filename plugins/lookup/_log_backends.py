@@ -49,8 +49,8 @@ from typing import Any
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import ca_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.access import ALIASES, Access
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import ALIASES, Access
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import ca_files
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate, read_variable
 
 _LISTS = {"searches": Access.list_searches, "indices": Access.list_indices, "addresses": Access.list_addresses}

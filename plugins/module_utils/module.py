@@ -15,11 +15,9 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
-from .base import options_pipe
 from .base.durations import SECONDS
 from .base.errors import CustodesError
-from .base.module_options import empty_items, empty_options, find_yaml_mistakes
-from .base.redaction import (
+from .base.hiding.redaction import (
     PRIVATE,
     Redactor,
     describe_options,
@@ -28,8 +26,10 @@ from .base.redaction import (
     list_values,
     mask_values,
 )
+from .base.hiding.secret_values import clean_secret, clean_secrets
+from .base.playbooks import options_pipe
+from .base.playbooks.module_options import empty_items, empty_options, find_yaml_mistakes
 from .base.renamed import with_earlier_keys
-from .base.secret_values import clean_secret, clean_secrets
 from .base.text import escape_message, escape_result
 from .net.addresses import normalize_address
 from .vault_api.login.key_shares import describe_invalid, drop_repeated, find_key_shares

@@ -90,9 +90,9 @@ summary:
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule

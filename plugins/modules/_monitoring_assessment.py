@@ -59,7 +59,7 @@ host:
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.programs import find_installed
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.programs import find_installed
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import (
     HAS_YAML,

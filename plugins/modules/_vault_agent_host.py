@@ -55,13 +55,13 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import read_history
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment import first_runs
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.job import Deployment
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_jobs import FirstRuns
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import FirstRuns
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import STAGE_DIRECTORY
 

@@ -46,12 +46,12 @@ configuration:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.public_config import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.config import read_configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import find_server_unit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.public_config import (
     PublicConfig,
     make_public,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_config import read_configuration
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import find_server_unit
 
 
 def main() -> None:

@@ -63,7 +63,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     RestoreNote,
     write_note,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import backup_agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent import status as backup_agent
 
 
 def _prepare(module: SecurityDrModule) -> dict[str, Any]:

@@ -59,19 +59,17 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import (
-    blank_host,
-    tls_files,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_environment import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import (
     SYSTEM_PYTHON,
     describe_python,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import lock_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.new_host import blank_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.origin_query import query_nodes
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_install import Installer
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.install import Installer
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.tls import files as tls_files
 
 Result = dict[str, Any]
 
@@ -98,17 +96,19 @@ def main() -> None:
 
     # A recovery must not wait for the code of the steps that it does not need before Vault serves.
     def capture() -> Result:
-        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import (  # noqa: PLC0415
-            server_capture,
-            server_upload,
+        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import (  # noqa: PLC0415
+            capture as server_capture,
+        )
+        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import (  # noqa: PLC0415
+            upload as server_upload,
         )
 
         server = server_capture.capture(run, job["service"], int(job["port"]), job["audit_logs"], check_mode=check_mode)
         return {"server": server, "buckets": server_upload.identify_buckets(job["agent_name"])}
 
     def upload() -> Result:
-        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import (  # noqa: PLC0415
-            server_upload,
+        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import (  # noqa: PLC0415
+            upload as server_upload,
         )
 
         return server_upload.upload(

@@ -85,8 +85,9 @@ requests:
 from urllib.parse import urlsplit
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import tls_files, tls_reload
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import find_server_unit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import find_server_unit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.tls import files as tls_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.tls import reload as tls_reload
 
 
 def main() -> None:

@@ -60,7 +60,7 @@ user:
 
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import (
     UNITS_DIRECTORY,

@@ -174,10 +174,10 @@ log_store:
 from collections.abc import Mapping, Sequence
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import records
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import records
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import service

@@ -108,7 +108,7 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import hide_url
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import (
     API,

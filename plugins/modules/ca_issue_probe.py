@@ -137,9 +137,9 @@ anchors:
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import format_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,

@@ -185,7 +185,10 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor, describe_command
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import (
+    Redactor,
+    describe_command,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import earlier, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults

@@ -49,7 +49,7 @@ queue_max_bytes:
   sample: 3000000000
 """
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import defaults
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import defaults
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 

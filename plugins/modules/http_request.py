@@ -95,7 +95,7 @@ from urllib.error import HTTPError
 from ansible.module_utils.urls import open_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE, hide_url
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE, hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.deadline import SlowResponseError, finish_in_time
 

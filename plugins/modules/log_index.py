@@ -122,7 +122,8 @@ from functools import partial
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, index, retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import index, retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 _CONNECTION = ("url", "user", "password", "token", "ca_cert", "timeout")

@@ -80,7 +80,7 @@ lossy_outputs:
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker as markers
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.takeover import Service
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.takeover import Service
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 

@@ -140,9 +140,9 @@ import time
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import PRIVATE
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.options import BACKEND_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 

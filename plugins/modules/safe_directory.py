@@ -68,7 +68,7 @@ path:
 
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import service_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 

@@ -87,10 +87,13 @@ import os
 from pathlib import Path
 from typing import Any, Optional
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import service_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import service_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.install import (
+    build_diff,
+    validation_directory,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.owned_files import Content, put
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.install import build_diff, validation_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content, put
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import shorten_output
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 

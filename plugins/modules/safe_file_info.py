@@ -63,7 +63,7 @@ exposed:
 import base64
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import service_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 _MAX_BYTES = 16 * 1024 * 1024

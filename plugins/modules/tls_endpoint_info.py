@@ -134,9 +134,9 @@ problems:
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import DAYS, SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_now
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES

@@ -179,7 +179,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import DAYS, SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.options import BACKEND_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.options import BACKEND_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.job import JOB_SPEC, review
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import TYPES

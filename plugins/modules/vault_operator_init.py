@@ -92,8 +92,8 @@ init:
 from contextlib import nullcontext
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import check_unused, reserved_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import check_unused, reserved_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.operator import (

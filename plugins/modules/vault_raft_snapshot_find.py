@@ -164,8 +164,8 @@ key_counts:
 from datetime import datetime, timezone
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.service_paths import is_exposed
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.service_paths import is_exposed
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import find
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.retrieval import require_one_cluster

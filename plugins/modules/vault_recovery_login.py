@@ -70,8 +70,8 @@ path:
 import json
 import os
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.new_login import create_login
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient

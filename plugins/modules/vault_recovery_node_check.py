@@ -103,7 +103,7 @@ creatable_directories:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.checks import inspect_server
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import (
     find_server,
     read_main_pid,
 )

@@ -174,7 +174,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_files import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.files import (
     Certificate,
     DesiredState,
     Directory,

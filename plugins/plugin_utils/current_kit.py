@@ -17,8 +17,8 @@ from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, VaultCipher, build_request
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import copies
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import open_kit, write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit

@@ -12,7 +12,7 @@ from typing import Any
 
 from ansible import constants
 from ansible.errors import AnsibleError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_environment import Python
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import Python
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import background
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction, list_permits
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded

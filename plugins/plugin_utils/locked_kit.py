@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.cop
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.former_stores import HISTORY, read_records
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.staleness import check_staleness
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.saved_agent import AGENT
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit.saved_agent import AGENT
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_set
 

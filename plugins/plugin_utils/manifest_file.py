@@ -16,7 +16,7 @@ from typing import Any
 import yaml
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import owned_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import owned_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import (
     PYTHON,

@@ -9,8 +9,8 @@ from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import explain, read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import (
     decode_certificates,
     select_certificates,

@@ -12,8 +12,8 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import (
     NodeCertificate,

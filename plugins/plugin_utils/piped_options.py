@@ -4,7 +4,7 @@
 """Keep key shares out of a module's file, which Ansible writes to the controller and to the host without pipelining.
 
 The options go to the standard input of a command, which offers them in a named pipe. A pipe's content is only in
-memory. The module's file has only the path, and module_utils/base/options_pipe.py reads the pipe.
+memory. The module's file has only the path, and module_utils/base/playbooks/options_pipe.py reads the pipe.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible.errors import AnsibleActionFail
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.options_pipe import OPTION
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.options_pipe import OPTION
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
     Action,
     to_plain,

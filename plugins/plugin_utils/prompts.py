@@ -14,8 +14,8 @@ from typing import Any
 from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import count_missing
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import ASKING

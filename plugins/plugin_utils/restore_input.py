@@ -12,7 +12,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.secret_values import clean_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
     AGE_KEY,
     Settings,

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a job of module_utils/vault/protection/sandbox_jobs.py on a host.
+"""Run a job of module_utils/vault/protection/proving/sandbox_jobs.py on a host.
 
 Without pipelining, Ansible writes a module's options to the host's disk. Key shares therefore go to the standard input
 of a command. The code goes the same way, so the installed agent can be of another release.
@@ -26,13 +26,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.untruste
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.first_runs import limit_command
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_environment import INTERPRETER
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import sandbox_jobs
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import INTERPRETER
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit.saved_agent import (
+    SavedAgent,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (
     describe_test_units,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.sandbox_host import SandboxHost
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.saved_agent import SavedAgent
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import sandbox_jobs
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.sandbox_host import (
+    SandboxHost,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import RestoreTestSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import without_verbosity
@@ -45,7 +49,7 @@ _LOADER = (
     "import base64, os, sys; code = open(os.memfd_create('code'), 'wb'); "
     "code.write(base64.b64decode(sys.stdin.readline())); code.flush(); "
     "sys.path.insert(0, f'/proc/self/fd/{code.fileno()}'); "
-    f"from {zipapp.PACKAGE}.vault.protection.sandbox_jobs import main; main()"
+    f"from {zipapp.PACKAGE}.vault.protection.proving.sandbox_jobs import main; main()"
 )
 _LIMITS = ("vault_restore_test_memory_max", "vault_restore_test_io_class")
 

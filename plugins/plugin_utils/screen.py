@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, TextIO
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import runner
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.progress import Progress
 
 OWNER = "CUSTODES_SCREEN_PID"

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import (
     Redactor,
     list_values,
     mask_values,

@@ -18,11 +18,11 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import cast
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.command_output import hide_in_output
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import explain, new_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.paths import make_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import explain, new_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import make_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_environment import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.command_output import hide_in_output
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import (
     Python,
     normalize_name,
 )

@@ -19,7 +19,7 @@ from typing import Any
 
 from ansible.parsing.dataloader import DataLoader
 from ansible.plugins.vars import BaseVarsPlugin, host_group_vars
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import runner
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 
 

@@ -20,7 +20,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import formats
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import formats
 from benchmarks._measure import Cost, Row, main, note
 from lab.fluent_bit import WHERE_FROM, fluent_bit_binary
 from lab.local_pipeline import LocalPipeline

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, SnapshotError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import moves
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import moves
 from lab import backup
 from lab.disasters import rotate_root_key, store_escrow
 from lab.playbook import take_snapshot

@@ -20,7 +20,7 @@ from urllib.parse import urlsplit
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import pattern
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.search import pattern
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import new_marker
 from integration.run_ansible import Ansible, Task, task
 from lab.loki import Loki

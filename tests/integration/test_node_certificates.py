@@ -12,8 +12,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import own_pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.node_certificates import read_leaf
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers, format_servers
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import tls_files, tls_reload
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import find_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import find_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.tls import files as tls_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.tls import reload as tls_reload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.certificates import (
     issue_temporary,
 )

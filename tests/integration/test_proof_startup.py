@@ -6,8 +6,8 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.public_config import make_public
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.public_config import make_public
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Bench
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.startup import Startup
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions

@@ -30,17 +30,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.services.conf
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_jobs import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import (
     ADDED_STORES,
     SPARE_SECRET_ID,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import (
-    access,
-    buckets,
-    proof,
-    takeover,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import access, takeover
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.host import inspect_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (
     AgentRenderer,
@@ -53,6 +49,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     read_members,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.preparation import Preparation
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.removal import plan_removal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.second_site import SecondSite

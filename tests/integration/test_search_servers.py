@@ -15,8 +15,8 @@ from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import index as log_index
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import index as log_index
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import new_marker
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from integration.run_ansible import Ansible, task

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.ch
     NOT_CHECKED,
     PASSED,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import find_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import find_server
 from lab.binaries import server
 from lab.cloud import Moto
 from lab.vault import VaultCluster

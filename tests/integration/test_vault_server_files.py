@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import environment_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.install import environment_file
 from lab import Lab
 from lab.hosts import Hosts
 from lab.playbook import Playbook

@@ -17,8 +17,8 @@ import pytest
 import requests
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import chart, daemon_set, marker_pods
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import Backend
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.search import Backend
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.pods import chart, daemon_set, marker_pods
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
 from lab.fluent_bit import WHERE_FROM, fluent_bit_binary
 from lab.kubernetes import Kubernetes

@@ -25,7 +25,7 @@ from typing import Any
 import requests
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit as fluent_bit_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import fluent_bit as fluent_bit_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     Secrets,
     build_alertmanager_config,

@@ -14,8 +14,9 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit, rotation
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.formats import PARSERS_FILE
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import fluent_bit
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config.formats import PARSERS_FILE
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import rotation
 
 from .debian import debian_program
 from .fluent_bit import FluentBit, fluent_bit_binary

@@ -11,7 +11,7 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import fluent_bit
 
 from .fluent_bit import FluentBit, fluent_bit_binary
 from .log_backends import Backend, LokiBackend, SearchBackend, count_numbers

@@ -11,9 +11,9 @@ from itertools import count
 from unittest import mock
 
 import hvac
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.public_config import make_public
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_config import read_configuration
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import find_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.config import read_configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import find_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.public_config import make_public
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import prove
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings

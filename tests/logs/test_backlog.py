@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import queues
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import queues
 from lab.local_pipeline import LocalPipeline
 from lab.log_backends import TYPES, BucketBackend, HttpBackend, LokiBackend, count_numbers
 from lab.log_backlog import DELIVERED, DROPPED, number_lines, run_backlog

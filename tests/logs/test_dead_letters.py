@@ -18,7 +18,7 @@ from typing import Any
 import msgpack
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import chunks
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.dead_letters import chunks
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
 from lab.local_pipeline import LocalPipeline
 from lab.log_backends import Backend, HttpBackend, SearchBackend, count_numbers, create_backend

@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker, redact
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import redact
 from lab.local_pipeline import LocalPipeline, send
 from lab.pki import Authority
 from lab.processes import free_port, wait_for

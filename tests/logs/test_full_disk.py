@@ -14,7 +14,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import disk, fluent_bit
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import fluent_bit
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import disk
 from lab.debian import debian_program
 from lab.log_files import Shipper
 from lab.log_pipeline import RULES

@@ -13,7 +13,8 @@ from typing import Any
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from integration.run_ansible import Ansible, task
 from lab.local_pipeline import LocalPipeline, send
 from lab.playbook import Playbook

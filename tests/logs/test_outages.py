@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.formats import PARSERS_FILE
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import fluent_bit
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config.formats import PARSERS_FILE
 from lab.fluent_bit import fluent_bit_binary
 from lab.log_pipeline import RATE, Pipeline
 from lab.playbook import Finished, Playbook

@@ -9,7 +9,8 @@ import lzma
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit, logrotate, rotation
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import fluent_bit
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import logrotate, rotation
 from lab.log_files import Shipper, run_logrotate
 
 pytestmark = pytest.mark.usefixtures("fluent_bit_path")

@@ -11,10 +11,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import renamed
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.directories import open_directory
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics as detection
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.directories import open_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import metrics as detection
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import record
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import dead_letters
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.dead_letters import queue as dead_letters
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import metrics as snapshot

@@ -55,7 +55,7 @@
   constant: monitoring.alertmanager.receipts.FORMAT
 - data: "stores that `protect_vault` has added to an agent"
   file: "`/etc/custodes/protect_vault.json`"
-  constant: vault.node.agent_jobs.ADDED_STORES_FORMAT
+  constant: vault.node.agent.jobs.ADDED_STORES_FORMAT
 - data: "restore marker"
   file: "`marker.json`"
   constant: vault.recovery.restore.marker.FORMAT
@@ -78,11 +78,11 @@
   field: "`schema_version`"
 - data: "detection baseline"
   file: "`baseline.json`"
-  constant: detection.baseline.VERSION
+  constant: detection.changes.baseline.VERSION
   field: "`baseline.version`"
 - data: "detection and watchdog state"
   file: "`state.json`"
-  constant: detection.scan_state.FORMAT_VERSION
+  constant: detection.state.scan_state.FORMAT_VERSION
   field: "`scan_state.format`"
 - data: "result of the daily sweep"
   file: "`sweep.json`"
@@ -90,14 +90,14 @@
   field: "`version`"
 - data: "[accepted findings](host-assessment.md#accepting-a-finding)"
   file: "`accepted.json`"
-  constant: detection.accepted.FORMAT
+  constant: detection.state.accepted.FORMAT
 - data: "[lines of the baseline's files](host-assessment.md#rows-and-ids)"
   file: "`lines.txt`"
-  constant: detection.known_lines.FORMAT
+  constant: detection.changes.known_lines.FORMAT
   field: "first line"
 - data: "checksums of the files that the collection has written on a host"
   file: "`receipts.json`"
-  constant: base.receipts.FORMAT
+  constant: base.host.receipts.FORMAT
 - data: "digest of a host's last rollout, which any rollout may replace"
   file: "`installed.json`"
   constant: detection.fleet.installation.FORMAT

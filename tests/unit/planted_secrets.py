@@ -25,7 +25,7 @@ from unittest import mock
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import is_hidden
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden
 from unit.closed_port import CLOSED
 
 Spec = dict[str, dict[str, Any]]

@@ -14,7 +14,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import SECRET_OPTIONS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
@@ -67,7 +67,7 @@ def load(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Load]:
     (root / "stores/box.py").write_text(BOX_SOURCE)
     replace_in_file(root / "vault/stores/__init__.py", "from .encrypted", "from .box import BoxStore\nfrom .encrypted")
     replace_in_file(root / "vault/stores/__init__.py", "GcsStore, ", "GcsStore, BoxStore, ")
-    replace_in_file(root / "base/secret_patterns.py", '"sas_token"', '"sas_token", "box_password", "box_token"')
+    replace_in_file(root / "base/hiding/secret_patterns.py", '"sas_token"', '"sas_token", "box_password", "box_token"')
     with pytest.MonkeyPatch.context() as patch:
         patch.syspath_prepend(root.parent)
         yield lambda name: importlib.import_module(f"{root.name}.{name}")

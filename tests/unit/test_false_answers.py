@@ -24,7 +24,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     StoreError,
     VaultError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import PRIMARY, SECONDARY, metrics_ready
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.install import (
+    PRIMARY,
+    SECONDARY,
+    metrics_ready,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager import api as alerts
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import PortForward

@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultApiError,
     VaultConfigError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http, Prometheus

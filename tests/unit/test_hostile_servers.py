@@ -14,7 +14,8 @@ from contextlib import contextmanager, suppress
 import pytest
 import urllib3
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, install
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import install
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_api import KubernetesApi

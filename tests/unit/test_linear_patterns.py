@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import chain, roots
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import config_changes, server_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import config_changes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import files as server_files
 
 pytestmark = pytest.mark.slow
 

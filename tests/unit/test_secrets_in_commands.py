@@ -14,10 +14,10 @@ from ansible.errors import AnsibleConnectionFailure
 from ansible_collections.custodes.security_dr.plugins.action import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, VaultConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import find_inline_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import format_command
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import find_inline_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.commands import format_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.install import mask_values
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.install import mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     describe_exposed_urls,
 )

@@ -23,18 +23,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     StoreError,
     VaultError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import (
-    find_yaml_mistakes,
-    list_unknown,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import (
     Redactor,
     find_inline_secrets,
     hide_in_file,
     hide_url,
     looks_like_token,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.commands import mask_command
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import (
+    find_yaml_mistakes,
+    list_unknown,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.commands import mask_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config

@@ -45,7 +45,7 @@ def main(
     try:
         return int(options.start(options, os.environ if environ is None else environ, out or sys.stdout))
     except ConfigError as error:
-        from ..base.redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
+        from ..base.hiding.redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
 
         (err or sys.stderr).write(f"custodes {options.command}: {Redactor(None).text(str(error))}\n")
         return EXIT_USAGE

@@ -41,7 +41,7 @@ class DeadLetters:
         """Run this command. Return the exit code. Raises ConfigError."""
         import signal  # noqa: PLC0415 - the other commands do not need it
 
-        from ..logs import dead_letter_job  # noqa: PLC0415 - the other commands do not need it
+        from ..logs.dead_letters import job as dead_letter_job  # noqa: PLC0415 - the other commands do not need it
 
         try:
             job = dead_letter_job.Job.from_config(read_config(options.config, environ), out)

@@ -15,8 +15,8 @@ from contextlib import suppress
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
+from ..base.disk.files import new_file, read_regular
 from ..base.errors import ConfigError, CustodesError, FileError
-from ..base.files import new_file, read_regular
 from ..base.renamed import REPORTS, with_earlier_keys
 from ..base.untrusted import MAX_BYTES
 from ..services.config import read_config
@@ -141,7 +141,7 @@ def _read_config_or_copy(path: str, environ: Mapping[str, str], problems: list[s
                 with new_file(copy) as file:
                     file.write(content)
     except ConfigError as error:
-        from ..base.redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
+        from ..base.hiding.redaction import Redactor  # noqa: PLC0415 - a successful run does not need it
 
         if not os.path.isfile(copy):
             raise
@@ -233,9 +233,9 @@ def _format(report: Mapping[str, Any], *, as_json: bool) -> str:
 
 
 def _accept(settings: Settings, options: Any, environ: Mapping[str, str], out: TextIO) -> int:
-    from ..base.user import user_name  # noqa: PLC0415 - as above
-    from ..detection.accept import accept  # noqa: PLC0415
-    from ..detection.accepted import parse_ids  # noqa: PLC0415
+    from ..base.host.user import user_name  # noqa: PLC0415 - as above
+    from ..detection.state.accept import accept  # noqa: PLC0415
+    from ..detection.state.accepted import parse_ids  # noqa: PLC0415
 
     ids = parse_ids(options.accept)
     operator = options.by or environ.get("SUDO_USER") or user_name()
@@ -265,7 +265,7 @@ def _rebaseline(settings: Settings, options: Any, out: TextIO) -> int:
 
 
 def _prepare_image(settings: Settings, options: Any, out: TextIO) -> int:
-    from ..detection import image  # noqa: PLC0415 - as above
+    from ..detection.state import image  # noqa: PLC0415 - as above
 
     plan = f"This stops the scans, and deletes the baseline, the findings and the logs in {settings.log_directory}."
     if not _confirm(plan, options, out):

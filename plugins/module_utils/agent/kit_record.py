@@ -12,8 +12,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TextIO
 
+from ..base.disk.files import read_regular
 from ..base.errors import ConfigError, CustodesError, FileError
-from ..base.files import read_regular
 from ..services.config import enable_site_packages, read_config, switch_to_directory_owner, use_agent_proxies
 from .snapshot import CONFIG, FAILED, OK
 
@@ -96,7 +96,7 @@ def _leave_notes(former: list[dict[str, Any]], record: KitRecord, moved_to: list
 
 def _end_alert(path: str) -> None:
     """Remove the verdict on the previous kit from the metrics, because the next backup may be a day away."""
-    from ..base import textfile  # noqa: PLC0415
+    from ..base.host import textfile  # noqa: PLC0415
 
     with suppress(OSError, FileError):
         lines = read_regular(path, _MAX_METRICS_BYTES).decode(errors="replace").splitlines(keepends=True)

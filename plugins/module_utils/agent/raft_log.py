@@ -44,7 +44,7 @@ class RaftLog:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
         # Each command imports its own dependencies: detection must run without hvac.
-        from ..base.run_lock import locked  # noqa: PLC0415
+        from ..base.disk.run_lock import locked  # noqa: PLC0415
         from ..vault.backup.log_node import OwnNode  # noqa: PLC0415
         from ..vault.raft_log.service import Service  # noqa: PLC0415
         from ..vault.raft_log.status import Mailbox  # noqa: PLC0415

@@ -19,7 +19,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from ..base.paths import remove_file
+from ..base.disk.paths import remove_file
 
 MAX_SCANS = 288
 """A new process takes over after a day, so that it uses updated libraries."""

@@ -50,7 +50,7 @@ class RestoreTest:
     def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
-        from ..vault.node.agent_messages import SKIPPED  # noqa: PLC0415
+        from ..vault.node.agent.messages import SKIPPED  # noqa: PLC0415
         from ..vault.proof import restore_test  # noqa: PLC0415
         from ..vault.stores.options import parse_stores  # noqa: PLC0415
 

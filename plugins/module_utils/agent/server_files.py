@@ -55,7 +55,7 @@ class ServerFiles:
 def _upload(
     config: Mapping[str, Any], files: Mapping[str, IO[bytes]], paths: Mapping[str, str], options: argparse.Namespace
 ) -> dict[str, object]:
-    from ..base.redaction import Redactor  # noqa: PLC0415
+    from ..base.hiding.redaction import Redactor  # noqa: PLC0415
     from ..vault.backup.server_files import iter_exposures, upload  # noqa: PLC0415 - detection must start quickly
     from ..vault.stores.options import parse_stores  # noqa: PLC0415
 

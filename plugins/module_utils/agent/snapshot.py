@@ -140,7 +140,7 @@ class Snapshot:
 
 def _check_login(settings: Settings) -> None:
     """Unlike a backup, this also logs in on a standby. Raises ConfigError."""
-    from ..vault.node.agent_messages import LOGIN_FAILED  # noqa: PLC0415
+    from ..vault.node.agent.messages import LOGIN_FAILED  # noqa: PLC0415
     from ..vault_api.login import auth  # noqa: PLC0415
     from ..vault_api.login.refusals import find_token_refusal  # noqa: PLC0415
 

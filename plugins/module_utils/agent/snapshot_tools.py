@@ -13,9 +13,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional, TextIO
 
+from ..base.disk.files import explain, read_secret
+from ..base.disk.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.errors import ConfigError, CustodesError, StoreError
-from ..base.files import explain, read_secret
-from ..base.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.text import escape_line
 from ..services.config import read_config
 from ..vault.catalog import diff

@@ -41,7 +41,7 @@ class Watchdog:
     @staticmethod
     def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
-        from ..detection.scan_state import ScanState  # noqa: PLC0415
+        from ..detection.state.scan_state import ScanState  # noqa: PLC0415
         from ..monitoring import watchdog  # noqa: PLC0415 - the other commands do not need it
 
         config = read_config(options.config, environ)

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from .disk.files import damaged_file_error
 from .errors import NewerFormatError
-from .files import damaged_file_error
 
 
 def check_format(content: Mapping[str, Any], source: object, newest: int) -> None:

@@ -16,14 +16,14 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
-from ..base import exporter, receipts
+from ..base.disk.files import explain, read_own_json, read_regular
 from ..base.durations import parse_duration
 from ..base.errors import DetectionError, FileError
-from ..base.files import explain, read_own_json, read_regular
+from ..base.host import exporter, receipts
 from ..base.times import format_time, parse_time
-from . import records
 from .findings import POSTPONED, UNCHECKED
-from .scan_state import ScanState
+from .state import records
+from .state.scan_state import ScanState
 
 AGENT, CONFIG = "/usr/local/bin/custodes", receipts.DETECTION_CONFIG
 SERVICE, TIMER = "custodes-detection.service", "custodes-detection.timer"

@@ -11,18 +11,20 @@ from contextlib import nullcontext
 from typing import Any, NamedTuple, Optional
 
 from ..base.errors import BaselineDamaged, BaselineMissing, BaselineTooNew, FileError
-from . import accepted, added_places, allowlist, baseline, earlier_baseline, image, own_files, programs, sight, sweep
-from .baseline import Baseline
+from . import allowlist, programs, sight, sweep
+from .changes import added_places, baseline, earlier_baseline, own_files
+from .changes.baseline import Baseline
+from .changes.inventory import Inventory, Reader, empty_inventory, merge
+from .changes.items import Item
+from .changes.known_lines import KnownLines
+from .changes.packages import Database
 from .findings import Finding, Scan, create_finding
-from .inventory import Inventory, Reader, empty_inventory, merge
-from .items import Item
-from .known_lines import KnownLines
-from .packages import Database
+from .limits.stalls import run_watched
 from .programs import run_guarded
-from .scan_state import ScanState
 from .scanners import infrastructure, integrity, listeners, logs, persistence, privileges, schedules
 from .settings import Settings
-from .stalls import run_watched
+from .state import accepted, image
+from .state.scan_state import ScanState
 
 MAX_FILE_SECONDS = 45.0
 """Maximum duration of the file scan. A FUSE server that does not respond can block it forever."""

@@ -11,15 +11,18 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from typing import Any, Optional
 
+from ..base.disk.files import new_file
+from ..base.disk.paths import remove_file
+from ..base.disk.run_lock import locked
 from ..base.errors import BaselineDamaged, BaselineMissing, BusyError, CustodesError, DetectionError, FileError
-from ..base.files import new_file
-from ..base.paths import remove_file
-from ..base.run_lock import locked
 from ..base.times import format_utc
 from ..notify import delivery, spool
-from . import added_places, baseline, earlier_baseline, image, programs, records, sweep
-from . import alert_log as alerts
-from .baseline import Baseline
+from . import programs, sweep
+from .changes import added_places, baseline, earlier_baseline
+from .changes.baseline import Baseline
+from .changes.inventory import Inventory, Reader
+from .changes.items import Change, diff_items
+from .changes.known_lines import KnownLines
 from .findings import Finding, Scan, create_finding, one_line
 from .host_scan import (
     Amendments,
@@ -30,16 +33,15 @@ from .host_scan import (
     scan_host,
     write_baseline,
 )
-from .inventory import Inventory, Reader
-from .items import Change, diff_items
-from .known_lines import KnownLines
 from .programs import run_guarded
 from .rules import SEVERITIES
-from .scan_state import ScanState, back_up_damaged_file
 from .scanners import integrity
 from .scanners.infrastructure import BackgroundScan
 from .scanners.random_ports import DETAIL
 from .settings import Settings
+from .state import alert_log as alerts
+from .state import image, records
+from .state.scan_state import ScanState, back_up_damaged_file
 
 MAX_GAP_SECONDS = 3600
 """A host that scanned at least four times as often, and then not for this long, had its timer stopped."""
@@ -288,8 +290,8 @@ def _build_report(result: ScanResult, scan_state: ScanState, version: str, now: 
 def _write_metrics(settings: Settings, report: dict[str, Any], ended: float) -> None:
     if settings.metrics_file is None:
         return
-    from ..base import textfile  # noqa: PLC0415 - not every host has node_exporter
-    from . import metrics  # noqa: PLC0415
+    from ..base.host import textfile  # noqa: PLC0415 - not every host has node_exporter
+    from .state import metrics  # noqa: PLC0415
 
     textfile.write(settings.metrics_file, metrics.render(report, ended))
 
@@ -301,7 +303,7 @@ def rebaseline(
 
     This also closes the findings about past events. Raises FileError, BusyError, DetectionError.
     """
-    from .change_findings import describe_change  # noqa: PLC0415 - most scans do not need it
+    from .changes.change_findings import describe_change  # noqa: PLC0415 - most scans do not need it
 
     with locked(settings.state_directory, "scan"):
         old = None

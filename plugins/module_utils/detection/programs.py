@@ -11,11 +11,11 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Optional
 
-from .child import Child
 from .findings import Scan, one_line
-from .procfs import MAX_BLOCKED, Proc
+from .limits.child import Child
+from .limits.stalls import run_watched
+from .proc.procfs import MAX_BLOCKED, Proc
 from .scanners import listeners, processes
-from .stalls import run_watched
 
 if TYPE_CHECKING:
     from .settings import Settings

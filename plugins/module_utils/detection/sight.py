@@ -13,8 +13,8 @@ import os
 import re
 from contextlib import suppress
 
-from .inventory import Inventory, Reader
-from .routes import list_mounts
+from .changes.inventory import Inventory, Reader
+from .changes.routes import list_mounts
 
 _SCANNED = re.compile(
     r"/\Z|/(?:dev/shm|etc|home|opt|root|run/user|tmp|usr(?!/lib/modules)|var(?:/log|/spool|/tmp|/www|\Z))(?:/|\Z)"

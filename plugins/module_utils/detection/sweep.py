@@ -11,12 +11,12 @@ from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple, Optional
 
+from ..base.disk.files import read_own_json, write_json
 from ..base.errors import DetectionError, FileError
-from ..base.files import read_own_json, write_json
-from .baseline import Baseline
-from .inventory import Reader
-from .packages import RPM, Database
-from .procfs import Proc
+from .changes.baseline import Baseline
+from .changes.inventory import Reader
+from .changes.packages import RPM, Database
+from .proc.procfs import Proc
 from .scanners import hiding, privileges
 
 VERSION = 1

@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
 
-from ..detection.sockets import parse_tcp
+from ..detection.proc.sockets import parse_tcp
 from ..net import transport
 from . import vault_servers
 from .affected import Affected

@@ -15,8 +15,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base.disk.files import read_json
 from ..base.errors import DrillError, FileError
-from ..base.files import read_json
 from .versions import check_version
 
 UNHASHED_FIELDS = ("sha256", "signature")

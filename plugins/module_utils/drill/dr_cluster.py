@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple, Optional, TypedDict, cast
 
-from ..base.files import damaged_file_error, parse_json, read_regular
+from ..base.disk.files import damaged_file_error, parse_json, read_regular
 from ..base.untrusted import MAX_BYTES
 from .versions import check_version
 

@@ -21,9 +21,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ..base.disk.files import damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
+from ..base.disk.paths import open_private_directory, remove_file
 from ..base.errors import DrillError, FileError, StoppedError
-from ..base.files import damaged_file_error, explain, is_refusal, parse_json, read_at_most, write_json
-from ..base.paths import open_private_directory, remove_file
 from ..base.renamed import DRILL_PARTS
 from ..base.times import format_exact_time
 from ..base.untrusted import MAX_BYTES

@@ -11,10 +11,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
-from ..base.command_output import hide_in_output
+from ..base.disk.files import explain
 from ..base.errors import DrillError
-from ..base.files import explain
-from ..base.redaction import describe_command
+from ..base.hiding.command_output import hide_in_output
+from ..base.hiding.redaction import describe_command
 from ..base.text import shorten_output
 
 TIMEOUT = 120

@@ -9,8 +9,8 @@ import re
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from ..base.disk.files import explain, read_regular
 from ..base.errors import FileError
-from ..base.files import explain, read_regular
 from ..base.text_files import decode_certificates
 from ..base.untrusted import MAX_BYTES
 from .settings import FAULT_TYPES, Json, Settings

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from ..base.disk.files import explain, new_file, read_regular
+from ..base.disk.paths import make_directory
 from ..base.errors import DrillError
-from ..base.files import explain, new_file, read_regular
-from ..base.paths import make_directory
 from ..base.text import shorten_output
 from ..base.untrusted import MAX_BYTES
 from .signature import run_command

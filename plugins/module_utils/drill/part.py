@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Optional
 
-from ..base.command_output import hide_in_output
-from ..base.redaction import Redactor
+from ..base.hiding.command_output import hide_in_output
+from ..base.hiding.redaction import Redactor
 from ..base.text import escape_line, shorten_output
 from ..base.times import format_exact_time, normalize_time, parse_exact_time
 from .earlier import without_earlier_keys

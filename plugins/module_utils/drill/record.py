@@ -16,13 +16,14 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any, Final, Optional
 
-from ..base import playbook_lock, textfile
-from ..base.directories import open_directory
+from ..base.disk.directories import open_directory
+from ..base.disk.files import damaged_file_error, explain, parse_json, read_at_most, write_json
+from ..base.disk.paths import remove_file
+from ..base.disk.service_paths import make_work_directory
 from ..base.errors import DrillError, FileError
-from ..base.files import damaged_file_error, explain, parse_json, read_at_most, write_json
-from ..base.paths import remove_file
+from ..base.host import textfile
+from ..base.playbooks import playbook_lock
 from ..base.renamed import DRILL_PARTS
-from ..base.service_paths import make_work_directory
 from ..base.times import format_exact_time, to_unix_time
 from ..base.untrusted import MAX_BYTES
 from . import chain, earlier

@@ -12,12 +12,12 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Optional
 
-from ..base import charts
-from ..base.charts import Bar, duration
 from ..base.errors import DrillError
-from ..base.page import Page, svg_markup
 from ..base.text import escape_markdown, markdown_row
 from ..base.times import to_unix_time
+from ..report import charts
+from ..report.charts import Bar, duration
+from ..report.frame import Page, svg_markup
 from ..vault.catalog.tallies import merge_counts, name_quarter
 from . import earlier
 from .coverage import ALL_LABELS, PART_LABELS, Quarter, find_last_quarter, get_label, group_by_quarter, name_limit

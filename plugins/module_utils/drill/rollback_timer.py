@@ -14,9 +14,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
 
-from ..base import receipts
+from ..base.disk.files import explain
 from ..base.errors import DrillError
-from ..base.files import explain
+from ..base.host import receipts
 from .fault_commands import TIMEOUT, Fault, Run, describe_failure
 
 SYSTEMD = Path("/run/systemd/system")

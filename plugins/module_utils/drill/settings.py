@@ -12,8 +12,8 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ..base.errors import DrillError
+from ..base.host.user import user_name
 from ..base.times import normalize_time, parse_exact_time
-from ..base.user import user_name
 from ..net.addresses import normalize_address
 from ..vault.catalog.request import LATEST
 from ..vault_api.nodes.addresses import spelled_as

@@ -17,8 +17,8 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from ..base.disk.files import explain, read_json, write_json
 from ..base.errors import DrillError
-from ..base.files import explain, read_json, write_json
 from ..base.text import shorten_output
 from . import chain
 from .versions import check_version

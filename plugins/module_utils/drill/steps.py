@@ -10,8 +10,8 @@ from collections.abc import Callable
 from datetime import datetime, timezone
 from typing import Optional
 
-from ..base.command_output import hide_in_output
 from ..base.errors import DrillError
+from ..base.hiding.command_output import hide_in_output
 from . import failover_steps, isolated_node, log_steps, results, vault_steps
 from .fault_options import read_ca
 from .fields import ACCEPTED, DELIVERED, DELIVERY

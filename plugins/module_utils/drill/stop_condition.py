@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 
 from ..base.durations import SECONDS
 from ..base.errors import AlertingError, DrillError, StoppedError
-from ..base.redaction import hide_url
+from ..base.hiding.redaction import hide_url
 from ..base.text import escape_line
 from ..monitoring.alertmanager.api import MAX_ALERT_LIST_BYTES, Alertmanager, filter_by_labels
 from ..monitoring.prometheus.api import Http

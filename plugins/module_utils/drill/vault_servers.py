@@ -13,13 +13,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ..base.disk.files import explain
 from ..base.errors import CustodesError, DrillError
-from ..base.files import explain
 from ..base.untrusted import load_json
 from ..net import transport
-from ..vault.node.listeners import Listener, list_tcp_listeners
-from ..vault.node.server_config import read_configuration
-from ..vault.node.server_process import ServerProcess, find_server, run_as_server
+from ..vault.node.server.config import read_configuration
+from ..vault.node.server.listeners import Listener, list_tcp_listeners
+from ..vault.node.server.process import ServerProcess, find_server, run_as_server
 from ..vault_api.configuration import list_config_paths
 from .seal_safety import SEAL_STATUS, why_stays_sealed
 from .units import list_processes, read_control_group

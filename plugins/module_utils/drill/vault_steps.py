@@ -12,10 +12,10 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Optional
 
+from ..base.disk.files import explain, new_file, read_json, read_regular, write_json
+from ..base.disk.paths import remove_file
 from ..base.errors import DrillError, FileError
-from ..base.files import explain, new_file, read_json, read_regular, write_json
-from ..base.paths import remove_file
-from ..base.playbook_lock import current_holder
+from ..base.playbooks.playbook_lock import current_holder
 from ..base.untrusted import MAX_BYTES
 from ..vault.recovery.engine.cluster_lock import lock_cluster
 from ..vault.recovery.engine.journal import INIT_FILE, Journal

@@ -16,8 +16,8 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from ..base.disk.paths import open_file
 from ..base.errors import LogsError
-from ..base.paths import open_file
 from ..base.times import format_exact_time
 
 JOURNAL = "/run/systemd/journal/socket"

@@ -8,31 +8,17 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ..base.disk.owned_files import Change
 from ..base.errors import LogsError
-from ..base.owned_files import Change
-from ..base.redaction import find_inline_secrets, looks_like_token
-from ..base.secret_values import clean_secret
-from . import (
-    ca_files,
-    chart,
-    defaults,
-    dry_run,
-    fluent_bit,
-    kubernetes,
-    listeners,
-    option_types,
-    origin,
-    preflight,
-    rotation,
-    s3,
-    snippet,
-    takeover,
-    variables,
-)
-from .formats import PARSERS_FILE
-from .inputs import UNIT
-from .install import UNITS_DIRECTORY, CommandRunner, File, Installation, environment_file, metrics_ready
-from .outputs import PRIMARY, SECONDARY
+from ..base.hiding.redaction import find_inline_secrets, looks_like_token
+from ..base.hiding.secret_values import clean_secret
+from .config import fluent_bit, listeners, option_types, origin, s3, snippet, variables
+from .config.formats import PARSERS_FILE
+from .config.inputs import UNIT
+from .config.outputs import PRIMARY, SECONDARY
+from .host import ca_files, defaults, dry_run, preflight, rotation, takeover
+from .host.install import UNITS_DIRECTORY, CommandRunner, File, Installation, environment_file, metrics_ready
+from .pods import chart, kubernetes
 
 _PASSTHROUGH_OPTIONS = (
     "queue_max_bytes",

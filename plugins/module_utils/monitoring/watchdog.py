@@ -16,14 +16,14 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
+from ..base.disk.run_lock import locked
 from ..base.durations import HOURS, SECONDS
 from ..base.errors import ConfigError, FileError
-from ..base.run_lock import locked
 from ..base.settings import Kind, read
 from ..base.times import format_utc, parse_timestamp
 from ..base.untrusted import DataError, check_types, load_json
 from ..detection.findings import Finding, Scan, create_finding
-from ..detection.scan_state import ScanState
+from ..detection.state.scan_state import ScanState
 from ..net import transport
 from ..net.addresses import normalize_address
 from ..notify import delivery, spool

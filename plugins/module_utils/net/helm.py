@@ -17,9 +17,9 @@ import zlib
 from collections.abc import Callable, Mapping
 from typing import IO, Any
 
-from ..base.command_output import hide_in_output
 from ..base.errors import KubectlError
-from ..base.redaction import list_values, mask_values
+from ..base.hiding.command_output import hide_in_output
+from ..base.hiding.redaction import list_values, mask_values
 from ..base.text import shorten_output
 from ..base.untrusted import load_json
 from .kubectl import Kubectl

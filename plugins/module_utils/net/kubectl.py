@@ -17,8 +17,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import IO, Any, ClassVar, Optional
 
-from ..base.command_output import hide_in_output
 from ..base.errors import KubectlError
+from ..base.hiding.command_output import hide_in_output
 from ..base.text import shorten_output
 from ..base.untrusted import DataError, load_json
 

@@ -19,7 +19,7 @@ from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
 from ..base.errors import CaError, KubernetesError
-from ..base.redaction import HIDDEN
+from ..base.hiding.redaction import HIDDEN
 from ..base.untrusted import DataError, check_encoding, estimate_memory, join_chunks, limit_chunks, load_json
 from .deadline import finish_in_time
 from .tls import adapt_manager, prepare_ca_file, prepare_client_file

@@ -17,8 +17,8 @@ from contextlib import ExitStack, suppress
 from functools import cache, partial
 from typing import IO, Any
 
+from ..base.disk.files import read_regular
 from ..base.errors import ConfigError, CustodesError
-from ..base.files import read_regular
 from ..base.text_files import decode_certificates, select_certificates
 from ..base.untrusted import MAX_BYTES
 
@@ -106,7 +106,7 @@ def _convert(path: str | None, is_key: bool = False) -> bytes | None:
 
 @cache
 def _keep_in_memory(pem: bytes) -> str:
-    from ..base.memory_files import write_to_memory  # noqa: PLC0415 - few files need a copy
+    from ..base.disk.memory_files import write_to_memory  # noqa: PLC0415 - few files need a copy
 
     return f"/proc/self/fd/{write_to_memory(_MEMORY_FILES, pem)}"
 

@@ -18,7 +18,7 @@ from contextlib import closing, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from ..base.errors import ConfigError, CustodesError
-from ..base.secret_values import clean_secret
+from ..base.hiding.secret_values import clean_secret
 from ..base.untrusted import read_response
 from .addresses import normalize_server_name
 from .peer_chain import ChainReader, PeerChain

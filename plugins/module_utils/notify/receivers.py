@@ -21,7 +21,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..base.durations import SECONDS
 from ..base.errors import ConfigError
-from ..base.secret_values import clean_secrets
+from ..base.hiding.secret_values import clean_secrets
 from ..base.settings import Kind, read
 from ..net.transport import parse_url
 from .events import Event

@@ -15,8 +15,8 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any, Optional
 
+from ..base.disk.files import read_regular
 from ..base.errors import TlsError
-from ..base.files import read_regular
 from ..base.text_files import decode_text
 from ..base.untrusted import MAX_BYTES
 from ..net.addresses import normalize_server_name

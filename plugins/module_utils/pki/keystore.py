@@ -15,11 +15,11 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Optional
 
+from ..base.disk.files import new_file
+from ..base.disk.owned_files import Content
+from ..base.disk.paths import discard_tree, make_temporary_directory
+from ..base.disk.service_paths import read, resolve
 from ..base.errors import TlsError
-from ..base.files import new_file
-from ..base.owned_files import Content
-from ..base.paths import discard_tree, make_temporary_directory
-from ..base.service_paths import read, resolve
 from .roots import Root, split_bundle
 from .store_files import MAX_STORE_BYTES, Run, reject_unlisted, scan_certificates
 

@@ -15,8 +15,8 @@ import re
 from collections.abc import Mapping
 from typing import Any, Optional
 
+from ..base.disk.service_paths import read
 from ..base.errors import TlsError
-from ..base.service_paths import read
 from .store_files import BundleFile, Run, identify
 
 _FILE_NAME = "custodes.crt"

@@ -14,9 +14,9 @@ import os
 import re
 from typing import NamedTuple
 
+from ..base.disk.owned_files import Change
+from ..base.disk.service_paths import read, resolve
 from ..base.errors import TlsError
-from ..base.owned_files import Change
-from ..base.service_paths import read, resolve
 from .store_files import HEADER, MAX_STORE_BYTES, BundleFile, Run, identify, inherit_permissions
 
 _VARIABLES = ("REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS")

@@ -17,9 +17,9 @@ from contextlib import nullcontext, suppress
 from dataclasses import replace
 from typing import Any, NamedTuple, Optional
 
+from ..base.disk.owned_files import Change, Content
+from ..base.disk.service_paths import read, resolve
 from ..base.errors import FileError, TlsError
-from ..base.owned_files import Change, Content
-from ..base.service_paths import read, resolve
 from .roots import Root, split_bundle
 
 MAX_STORE_BYTES = 64 * 1024 * 1024

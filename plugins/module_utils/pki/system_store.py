@@ -15,9 +15,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
-from ..base.directories import open_directory
+from ..base.disk.directories import open_directory
+from ..base.disk.service_paths import put, read, resolve
 from ..base.errors import FileError, TlsError
-from ..base.service_paths import put, read, resolve
 from .roots import Root
 from .store_files import MAX_STORE_BYTES, Run, Warn, find_files_with, identify, scan_certificates
 

@@ -14,10 +14,10 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
+from ..base.disk.owned_files import Change, Content
+from ..base.disk.paths import remove_empty_directory
+from ..base.disk.service_paths import Permissions, ensure_directory, put, read, resolve
 from ..base.errors import FileError, TlsError
-from ..base.owned_files import Change, Content
-from ..base.paths import remove_empty_directory
-from ..base.service_paths import Permissions, ensure_directory, put, read, resolve
 from .keystore import Keystore
 from .roots import Root, reject_expired, split_bundle
 from .service_environment import Service

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ..base.files import new_file, write_json
-from ..base.page import Page
+from ..base.disk.files import new_file, write_json
+from .frame import Page
 from .model import Level, Report
 from .repeats import share_fixes
 

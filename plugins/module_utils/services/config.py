@@ -13,10 +13,10 @@ import sys
 from collections.abc import Mapping
 from typing import Any, Optional
 
-from ..base.directories import open_directory
+from ..base.disk.directories import open_directory
+from ..base.disk.files import RENAME_ADVICE, explain, read_json, read_secret
 from ..base.errors import ConfigError, FileError
-from ..base.files import RENAME_ADVICE, explain, read_json, read_secret
-from ..base.secret_patterns import STORE_SECRETS
+from ..base.hiding.secret_patterns import STORE_SECRETS
 
 CREDENTIAL_SUFFIX = "_credential"
 SECRET_OPTIONS = frozenset(
@@ -110,7 +110,7 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
     try:
         value = read_secret(path)
     except OSError as error:
-        from ..base.redaction import HIDDEN, looks_like_token  # noqa: PLC0415 - a successful run does not need it
+        from ..base.hiding.redaction import HIDDEN, looks_like_token  # noqa: PLC0415 - a successful run does not need it
 
         reason = explain(error)
         # The option may hold the secret instead of its name.

@@ -13,12 +13,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from ..base.directories import RefusedPathError
+from ..base.disk.directories import RefusedPathError
+from ..base.disk.files import read_own_json
+from ..base.disk.install import is_pending, read_masked_as_empty
+from ..base.disk.owned_files import Change, Content, put
 from ..base.errors import FileError, ServiceError
-from ..base.files import read_own_json
-from ..base.install import is_pending, read_masked_as_empty
-from ..base.owned_files import Change, Content, put
-from ..base.redaction import find_inline_secrets
+from ..base.hiding.redaction import find_inline_secrets
 from . import program
 from .config import CREDENTIAL_SUFFIX, SECRET_OPTIONS
 

@@ -12,7 +12,7 @@ import os
 import re
 from pathlib import Path
 
-from ..base import exporter
+from ..base.host import exporter
 from .desired_state import UNITS_DIRECTORY, DesiredState, Host
 from .service_files import find_hidden
 

@@ -13,10 +13,10 @@ import zipfile
 from pathlib import Path
 from typing import Optional, Protocol
 
-from ..base import receipts
+from ..base.disk.files import explain, new_file
+from ..base.disk.paths import open_for_reading
 from ..base.errors import FileError
-from ..base.files import explain, new_file
-from ..base.paths import open_for_reading
+from ..base.host import receipts
 
 AGENT = "/usr/local/bin/custodes"
 HOME = "/opt/custodes"

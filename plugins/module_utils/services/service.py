@@ -18,13 +18,10 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from ..base import receipts
-from ..base.errors import ServiceError
-from ..base.files import explain
-from ..base.install import build_diff
-from ..base.journal import read_last_run
-from ..base.owned_files import Content, put
-from ..base.paths import (
+from ..base.disk.files import explain
+from ..base.disk.install import build_diff
+from ..base.disk.owned_files import Content, put
+from ..base.disk.paths import (
     discard_tree,
     make_directory,
     open_private_directory,
@@ -33,9 +30,12 @@ from ..base.paths import (
     rename,
     set_up_directory,
 )
-from ..base.python_version import has_python
+from ..base.disk.run_lock import LOCK
+from ..base.errors import ServiceError
+from ..base.host import receipts
+from ..base.host.journal import read_last_run
+from ..base.host.python_version import has_python
 from ..base.renamed import AGENT_UNITS
-from ..base.run_lock import LOCK
 from ..base.times import to_unix_time
 from ..base.untrusted import load_json
 from . import needs as agent_needs

@@ -12,7 +12,7 @@ from typing import Any
 
 from ..base.durations import SECONDS
 from ..base.errors import StoreError
-from ..base.redaction import PRIVATE
+from ..base.hiding.redaction import PRIVATE
 from ..vault_api.login.key_shares import parse_key_shares
 from .catalog.request import LATEST, PREVIOUS, Request
 from .catalog.sources import find_source

@@ -10,7 +10,7 @@ import os
 from collections.abc import Callable, Iterable, Iterator
 from typing import IO
 
-from ..base.input_files import open_input
+from ..base.disk.input_files import open_input
 
 
 def open_large(path: str) -> IO[bytes]:

@@ -14,9 +14,9 @@ from collections.abc import Iterable, Mapping
 from typing import Optional
 from urllib.parse import urlsplit
 
-from ..base.directories import open_path
+from ..base.disk.directories import open_path
+from ..base.disk.files import new_file
 from ..base.errors import FileError
-from ..base.files import new_file
 from ..base.text_files import decode_certificates, select_certificates
 from ..net.proxies import find_variable, is_direct
 from ..net.tls import collect_certificates, keep_copy

@@ -16,9 +16,9 @@ import shutil
 import subprocess
 from contextlib import suppress
 
-from ..base.command_output import hide_arguments
 from ..base.errors import ConfigError
-from ..base.redaction import HIDDEN, Redactor, describe_command, hide_in_file
+from ..base.hiding.command_output import hide_arguments
+from ..base.hiding.redaction import HIDDEN, Redactor, describe_command, hide_in_file
 from ..base.untrusted import load_json, sanitize
 
 HALF_INITIALIZED = (

@@ -14,8 +14,8 @@ import tempfile
 from datetime import datetime, timezone
 from pathlib import Path
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import new_file
 from lab.debian import install_programs
 from lab.playbook import ansible_playbook
 from lab.processes import LabError

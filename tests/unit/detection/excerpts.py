@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import line_changes, statements
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import line_changes, statements
 
 
 def extract_lines(rule, text, path="/etc/new"):

@@ -18,17 +18,18 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, detect
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.run_lock import locked
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     BusyError,
     DetectionError,
     FileError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.run_lock import locked
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import baseline, job, programs
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job, programs
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import baseline
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.report import format_report
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import listeners, processes
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.scan_state import ScanState
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
 

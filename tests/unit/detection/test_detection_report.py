@@ -11,7 +11,7 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan, create_finding
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.report import format_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.scan_state import ScanState
 from hypothesis import given
 from hypothesis import strategies as st
 

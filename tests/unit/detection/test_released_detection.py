@@ -28,15 +28,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.detect 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.watchdog import Watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_utc
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import (
-    baseline,
-    job,
-    scan_state,
-    sweep,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job, sweep
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import baseline
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import scan_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery

@@ -18,14 +18,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import detect, zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import (
-    host_scan,
-    job,
-    programs,
-    stalls,
-    sweep,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs import Proc
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import host_scan, job, programs, sweep
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.limits import stalls
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.procfs import Proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
     idle,
     persistence,

@@ -9,12 +9,12 @@ import os
 from pathlib import Path
 from typing import Union
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes.inventory import (
     Inventory,
     Reader,
     merge,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.items import Item
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes.items import Item
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
     persistence,
 )

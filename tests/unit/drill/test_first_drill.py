@@ -9,7 +9,7 @@ from datetime import datetime, timezone
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.user import user_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.user import user_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.isolated_node import record_proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kit_key import provide_key

@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import outcome
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import check
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.takeover import Service
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.takeover import Service
 from unit.drill.samples import NOW, running, settings
 
 

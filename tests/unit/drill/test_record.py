@@ -14,9 +14,12 @@ from typing import Any
 
 import jsonschema
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook_lock import Holder, LockHeldError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.playbook_lock import (
+    Holder,
+    LockHeldError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import JOURNAL, Drill, render_metrics
 

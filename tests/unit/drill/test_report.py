@@ -14,7 +14,6 @@ from xml.etree import ElementTree
 
 import jsonschema
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import charts
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import to_unix_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
@@ -24,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report 
     render_markdown,
     timeline,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report import charts
 from hypothesis import given
 from hypothesis import strategies as st
 from lab.drill_records import sample_records

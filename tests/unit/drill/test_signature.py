@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner, TransitSigner
 from lab.drill_records import sample_records

@@ -13,7 +13,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 
 
 def test_a_marker_is_valid_and_unique() -> None:

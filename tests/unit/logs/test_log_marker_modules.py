@@ -10,7 +10,8 @@ from typing import Any
 
 import pytest
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends, marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs import marker
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from unit.closed_port import CLOSED
 from unit.modules.runner import Runner
 

@@ -11,14 +11,15 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit, option_types, preflight
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.inputs import INPUTS
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.outputs import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import fluent_bit, option_types
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config.inputs import INPUTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config.outputs import (
     PRESETS,
     PRIMARY,
     SECONDARY,
     TYPES,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import preflight
 from tools.checkout import role_defaults
 
 ROOT = Path(__file__).resolve().parents[3]

@@ -19,7 +19,7 @@ import pytest
 import yaml
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.module_options import empty_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 

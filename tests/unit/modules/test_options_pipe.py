@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.options_pipe import read_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.options_pipe import read_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import piped_options
 from unit.modules.test_empty_options import MODULES, ROOT, get_argument_spec
 

@@ -17,9 +17,9 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import service_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import service_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content
 from unit.local_attacker import UID, Attacker, start_attacker
 from unit.modules.runner import Runner
 

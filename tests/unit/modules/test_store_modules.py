@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import is_hidden
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.base import TYPES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import get_options

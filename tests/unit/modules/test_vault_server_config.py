@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import server_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import files as server_files
 from unit.modules.runner import Runner
 
 SECRET, KEY = "s3cret-of-the-seal", "s3cret-key-of-the-server"

@@ -13,8 +13,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.owned_files import Change, Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Change, Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import (
     AlertmanagerServer,
     ConfigFiles,

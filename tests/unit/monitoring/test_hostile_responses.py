@@ -10,7 +10,7 @@ from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
 from unit.test_hostile_responses import answer
 from unit.test_secrets_stay_hidden import run

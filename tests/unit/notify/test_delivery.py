@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
 from unit.notify.deliveries import Crashed, World, get_delivery_findings

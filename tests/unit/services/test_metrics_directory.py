@@ -9,7 +9,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.exporter import DEFAULT_DIRECTORY
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.exporter import DEFAULT_DIRECTORY
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import DesiredState, Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.metrics_directory import follow_exporter
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.service import Service

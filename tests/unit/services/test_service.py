@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import summarize_report
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.records import BY_DIRECTORY
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.records import BY_DIRECTORY
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import desired_state, service
 from unit.services.fake_host import CONFIG, CREDENTIALS, SERVICE, TIMER, UNITS, FakeHost, Killed, backdate
 

@@ -17,12 +17,14 @@ from pathlib import Path
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import files, input_files
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import files, input_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError, VaultError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import proxies, tls, transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import own_connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.storage import (
+    Attachments,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.storage import Attachments
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import s3_client, sdk
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import environment
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient

@@ -9,7 +9,7 @@ import os
 from collections.abc import Iterator, Sequence
 
 from ...base.errors import DetectionError
-from ...base.python_version import has_python
+from ...base.host.python_version import has_python
 from ..health import AGENT, CONFIG, Scanner
 
 MIN_FREE_BYTES = 16 * 2**20

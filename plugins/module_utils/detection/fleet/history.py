@@ -11,11 +11,11 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any
 
-from ...base.paths import open_for_reading
+from ...base.disk.paths import open_for_reading
 from ...base.times import format_utc, parse_time
 from ...base.untrusted import DataError, load_json
-from .. import alert_log
 from ..health import Scanner
+from ..state import alert_log
 
 _MAX_LINE_BYTES = 2**20
 _EVENT_TIME = re.compile(rb'"time":"([^"]+)"')

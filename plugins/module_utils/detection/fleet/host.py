@@ -13,14 +13,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Optional
 
+from ...base.disk.files import read_regular
 from ...base.errors import DetectionError, FileError
-from ...base.files import read_regular
 from ...base.times import parse_time
 from ...base.untrusted import DataError, load_json
 from ...notify import spool
-from .. import accepted, shown
+from .. import shown
 from ..health import AGENT, SERVICE, Scanner
 from ..rules import SEVERITIES
+from ..state import accepted
 
 MAX_ITEMS = 200
 """Maximum number of findings, of gaps and of acceptances in an answer."""

@@ -17,10 +17,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from ...base.disk.files import read_own_json, write_json
+from ...base.disk.paths import open_for_reading
 from ...base.errors import FileError
-from ...base.exporter import DEFAULT_DIRECTORY, choose_directory
-from ...base.files import read_own_json, write_json
-from ...base.paths import open_for_reading
+from ...base.host.exporter import DEFAULT_DIRECTORY, choose_directory
 from ..health import AGENT, FILES, Scanner
 from .rollout import summarize_report
 

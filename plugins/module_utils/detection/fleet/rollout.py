@@ -11,9 +11,9 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
+from ...base.disk.files import explain, new_file, read_json, write_json
+from ...base.disk.paths import make_directory
 from ...base.errors import FileError
-from ...base.files import explain, new_file, read_json, write_json
-from ...base.paths import make_directory
 from ...base.renamed import REPORTS, with_earlier_keys
 from ...base.text import escape_line
 from ...base.untrusted import DataError, check_types

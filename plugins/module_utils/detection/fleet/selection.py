@@ -16,8 +16,8 @@ import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 
-from ...base.files import read_regular
-from ...base.inventory_files import is_encrypted
+from ...base.disk.files import read_regular
+from ...base.playbooks.inventory_files import is_encrypted
 from ...base.untrusted import MAX_BYTES
 from ..findings import one_line
 from .rollout import name_hosts

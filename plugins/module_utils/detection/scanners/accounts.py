@@ -14,8 +14,8 @@ import re
 from collections import Counter
 from typing import NamedTuple
 
-from ..inventory import MAX_FILE_BYTES, Inventory, Reader, empty_inventory
-from ..items import Item
+from ..changes.inventory import MAX_FILE_BYTES, Inventory, Reader, empty_inventory
+from ..changes.items import Item
 
 PASSWD = "/etc/passwd"  # noqa: S105 - holds no password
 SHADOW, GROUP, GSHADOW = "/etc/shadow", "/etc/group", "/etc/gshadow"

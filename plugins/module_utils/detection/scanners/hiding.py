@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Optional
 
 from ..findings import Finding, create_finding
-from ..procfs import Proc
+from ..proc.procfs import Proc
 from .locations import SYSTEM_DIRECTORIES
 from .signs import Process
 

@@ -13,15 +13,15 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional, Union
 
+from ...base.disk.files import read_regular
 from ...base.durations import DAYS, SECONDS
 from ...base.errors import ConfigError
-from ...base.files import read_regular
 from ...base.settings import Kind, read
 from ...net import transport
 from ...net.addresses import normalize_address
 from ...net.peer_chain import PeerChain
-from ..child import Child
 from ..findings import Finding, Scan, create_finding
+from ..limits.child import Child
 
 RETRY_DELAY_SECONDS = 0.5
 """Seconds before a second attempt, so that one lost packet causes no alert."""

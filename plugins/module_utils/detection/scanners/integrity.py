@@ -11,11 +11,11 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from typing import Any
 
-from ...base import receipts
+from ...base.host import receipts
 from .. import shown
+from ..changes.inventory import Reader
+from ..changes.packages import Database
 from ..findings import UNCHECKED, Finding, Scan, create_finding
-from ..inventory import Reader
-from ..packages import Database
 
 _LIBRARY_DIRECTORIES = (
     "/lib64",

@@ -19,10 +19,10 @@ from ...base.errors import ConfigError
 from ...base.settings import Kind, read
 from .. import allowlist, shown
 from ..findings import Finding, Scan, create_finding, one_line
-from ..network import Owners
-from ..procfs import Proc
-from ..slots import Quota
-from ..sockets import Socket, format_address, format_endpoint
+from ..limits.slots import Quota
+from ..proc.network import Owners
+from ..proc.procfs import Proc
+from ..proc.sockets import Socket, format_address, format_endpoint
 from . import applications
 from .known_listeners import KNOWN_LISTENERS
 from .origins import Origin, OriginFinder

@@ -19,9 +19,9 @@ from contextlib import suppress
 from itertools import islice
 from typing import Any
 
-from ...base.files import read_regular
+from ...base.disk.files import read_regular
+from ..changes.routes import open_parent
 from ..findings import Scan, create_finding
-from ..routes import open_parent
 
 LOGS = ("wtmp", "btmp", "auth.log", "secure", "syslog", "messages", "audit/audit.log")
 """Files in /var/log. The scan also checks the active file of the persistent journal."""

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from ...base.errors import ConfigError
 from ...base.settings import read
-from ..inventory import Inventory, Reader, empty_inventory, merge
+from ..changes.inventory import Inventory, Reader, empty_inventory, merge
 from . import accounts, places, privileges, python_hooks, units
 
 KEYS, SUDOERS = "persistence.authorized_keys", "persistence.sudoers"

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import product
 
-from ..inventory import Inventory, Reader
+from ..changes.inventory import Inventory, Reader
 from . import accounts
 
 BOOT_HOOKS = """

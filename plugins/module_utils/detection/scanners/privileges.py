@@ -13,8 +13,8 @@ from contextlib import suppress
 from itertools import islice
 from typing import Optional
 
-from ..hashing import read_capabilities
-from ..inventory import Inventory, Reader
+from ..changes.hashing import read_capabilities
+from ..changes.inventory import Inventory, Reader
 
 SETUID = "persistence.setuid"
 # fmt: off

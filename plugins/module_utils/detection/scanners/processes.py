@@ -19,14 +19,15 @@ from typing import Any, NamedTuple, Optional
 
 from ...base.errors import ConfigError
 from ...base.settings import Kind, read
-from .. import allowlist, commands
-from ..budgets import UNKNOWN_UID
+from .. import allowlist
 from ..findings import Finding, Scan, create_finding, one_line
-from ..network import Owners
-from ..procfs import Proc
+from ..limits.budgets import UNKNOWN_UID
+from ..limits.slots import Quota
+from ..proc import commands
+from ..proc.network import Owners
+from ..proc.procfs import Proc
+from ..proc.sockets import Socket, format_endpoint, is_loopback, is_private
 from ..rules import RULES, SEVERITIES
-from ..slots import Quota
-from ..sockets import Socket, format_endpoint, is_loopback, is_private
 from . import hiding, miners, shells
 from .idle import IdleProcesses, read_cpu_time
 from .locations import TEMPORARY_DIRECTORIES, LocationChecker

@@ -11,7 +11,7 @@ from __future__ import annotations
 import os
 import re
 
-from ..inventory import Inventory, Reader, empty_inventory
+from ..changes.inventory import Inventory, Reader, empty_inventory
 
 RULE = "persistence.hook"
 

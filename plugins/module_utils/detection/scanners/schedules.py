@@ -9,7 +9,7 @@ Not scanned: /var/spool/anacron, which contains only the times of the last runs.
 
 from __future__ import annotations
 
-from ..inventory import Inventory, Reader, empty_inventory, merge
+from ..changes.inventory import Inventory, Reader, empty_inventory, merge
 from . import accounts, places, units
 
 

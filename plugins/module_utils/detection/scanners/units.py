@@ -14,7 +14,7 @@ import re
 from collections import defaultdict
 from typing import NamedTuple
 
-from ..inventory import Inventory, Reader, empty_inventory
+from ..changes.inventory import Inventory, Reader, empty_inventory
 from . import accounts
 
 TIMER, UNIT = "schedule.timer", "persistence.unit"

@@ -16,9 +16,9 @@ from typing import Any, Optional
 from urllib.parse import urlsplit
 
 from ...base.errors import AlertingError
-from ...base.module_options import list_unknown
-from ...base.redaction import looks_like_token
-from ...base.secret_values import clean_secret
+from ...base.hiding.redaction import looks_like_token
+from ...base.hiding.secret_values import clean_secret
+from ...base.playbooks.module_options import list_unknown
 from ..alerts.earlier_names import match_both_names
 from ..alerts.origin import COLLECTION_ALERTS
 from .api import API, OPSGENIE_ENDS

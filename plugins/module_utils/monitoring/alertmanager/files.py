@@ -21,14 +21,14 @@ from dataclasses import replace
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ...base.directories import Directory, open_directory
+from ...base.disk.directories import Directory, open_directory
+from ...base.disk.files import explain
+from ...base.disk.install import NOT_OURS, apply_changes, is_pending, roll_back, validation_directory
+from ...base.disk.owned_files import Change, Content, put, read
+from ...base.disk.paths import remove_empty_directory, set_up_directory
+from ...base.disk.service_paths import is_exposed
 from ...base.errors import AlertingError, FileError
-from ...base.files import explain
-from ...base.install import NOT_OURS, apply_changes, is_pending, roll_back, validation_directory
-from ...base.owned_files import Change, Content, put, read
-from ...base.paths import remove_empty_directory, set_up_directory
-from ...base.redaction import hide_url
-from ...base.service_paths import is_exposed
+from ...base.hiding.redaction import hide_url
 from ...base.untrusted import load_json
 from ..prometheus.api import Http
 

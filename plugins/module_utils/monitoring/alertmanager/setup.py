@@ -11,9 +11,9 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from ...base.disk.install import build_diff
+from ...base.disk.owned_files import Change
 from ...base.errors import AlertingError
-from ...base.install import build_diff
-from ...base.owned_files import Change
 from .config import (
     Secrets,
     build_alertmanager_config,

@@ -18,8 +18,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
+from ...base.disk.files import new_file
 from ...base.errors import AlertingError
-from ...base.files import new_file
 from ...base.text import shorten_output
 from ..prometheus.matchers import BRACES, Labels, format_selector, parse_matchers, require
 from .expressions import move_clock

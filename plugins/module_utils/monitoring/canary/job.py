@@ -14,7 +14,7 @@ from contextlib import suppress
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ...base import textfile
+from ...base.disk.files import read_own_json, write_json
 from ...base.errors import (
     Code,
     ConfigError,
@@ -25,7 +25,7 @@ from ...base.errors import (
     VaultSealedError,
     VaultUnreachableError,
 )
-from ...base.files import read_own_json, write_json
+from ...base.host import textfile
 from ...base.times import format_now
 from ...base.untrusted import DataError
 from ...net.deadline import run_within

@@ -15,7 +15,7 @@ from urllib.parse import parse_qs, urlencode, urlsplit
 
 from ...base import durations
 from ...base.errors import AlertingError
-from ...base.redaction import HIDDEN, hide_url
+from ...base.hiding.redaction import HIDDEN, hide_url
 from ...base.times import parse_timestamp
 from ...base.untrusted import DataError, load_json
 from ...net import http_api, transport

@@ -12,8 +12,8 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from ...base.disk.service_paths import resolve
 from ...base.errors import AlertingError
-from ...base.service_paths import resolve
 from ...base.untrusted import load_json
 from ..alertmanager.routing import select_routing
 from ..alerts.rules import DEFAULT_COMPONENT, check_job_names, get_names

@@ -14,8 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ...base.disk.service_paths import is_exposed
 from ...base.errors import AlertingError, FileError
-from ...base.service_paths import is_exposed
 
 
 class Service(NamedTuple):

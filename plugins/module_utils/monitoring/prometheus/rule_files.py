@@ -16,7 +16,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Optional
 
-from ...base import service_paths
+from ...base.disk import service_paths
 from ...base.errors import AlertingError, FileError
 from ...base.untrusted import MAX_BYTES
 from .api import Rule, parse_duration

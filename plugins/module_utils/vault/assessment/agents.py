@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..node.agent_units import SNAPSHOT_USER
+from ..node.agent.units import SNAPSHOT_USER
 from .estate import SURVIVES, UNKNOWN, Estate, Finding, Verdict
 from .facts import DISABLED, MISSING, RUNNING, STOPPED, UNSEEN, Elector, Unknown
 from .hosts import Host

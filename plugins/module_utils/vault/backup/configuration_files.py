@@ -17,8 +17,8 @@ from contextlib import suppress
 from types import SimpleNamespace
 from typing import IO, Any
 
-from ...base.files import explain, new_file, read_regular
-from ...base.input_files import open_input
+from ...base.disk.files import explain, new_file, read_regular
+from ...base.disk.input_files import open_input
 from ...base.untrusted import DataError, load_json
 from ...formats import hcl
 

@@ -23,9 +23,9 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import IO, Any
 
+from ...base.disk.files import new_file, read_json
+from ...base.disk.paths import make_directory, make_temporary_directory
 from ...base.errors import ConfigurationError, CustodesError, FileError
-from ...base.files import new_file, read_json
-from ...base.paths import make_directory, make_temporary_directory
 from ..catalog.copies import list_copies, sort_newest_first
 from ..snapshot.manifest import FORMAT, Manifest
 from ..stores import open_store

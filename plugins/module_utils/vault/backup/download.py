@@ -13,9 +13,9 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 from ...base import activity
+from ...base.disk.files import explain, new_file
+from ...base.disk.paths import make_directory
 from ...base.errors import Code, FileError, SnapshotCorruptError, SnapshotError, VaultConfigError, VaultError
-from ...base.files import explain, new_file
-from ...base.paths import make_directory
 from ...vault_api.client import VaultClient
 from ...vault_api.failures import check_raft
 from ...vault_api.mounts.audit import read_declared_devices

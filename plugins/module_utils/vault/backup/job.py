@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Protocol
 
-from ...base import textfile
+from ...base.disk.run_lock import locked
 from ...base.errors import (
     BusyError,
     ConfigError,
@@ -28,7 +28,7 @@ from ...base.errors import (
     StoreError,
     VaultConfigError,
 )
-from ...base.run_lock import locked
+from ...base.host import textfile
 from ...base.untrusted import MAX_ITEMS, sanitize
 from ...vault_api.client import BALANCER_TRIES, VaultClient
 from ...vault_api.connection import Connection

@@ -14,8 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from ...base.disk.files import new_file
 from ...base.errors import BusyError, ConfigError, FileError, SnapshotError
-from ...base.files import new_file
 from ...base.times import parse_exact_time, parse_time
 from ...base.untrusted import sanitize
 from ...vault_api.client import VaultClient

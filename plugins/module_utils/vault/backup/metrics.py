@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from ...base.textfile import Family, render_gauges
+from ...base.host.textfile import Family, render_gauges
 from ...base.times import parse_time
 from .capacity import limit_paths, read_leases, read_state_size
 from .state import State

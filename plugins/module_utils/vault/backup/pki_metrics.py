@@ -8,9 +8,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import NamedTuple
 
+from ...base.disk.files import read_regular
 from ...base.errors import VaultPermissionError
-from ...base.files import read_regular
-from ...base.textfile import Family, render_gauges
+from ...base.host.textfile import Family, render_gauges
 from ...pki.vault_deadlines import Deadlines, read_deadlines
 from ...vault_api.client import VaultClient
 from ...vault_api.survey import StrictSurvey

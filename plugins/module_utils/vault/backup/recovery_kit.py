@@ -10,11 +10,11 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ...base.directories import open_directory
+from ...base.disk.directories import open_directory
+from ...base.disk.files import explain, read_regular
+from ...base.disk.paths import split
 from ...base.errors import FileError
-from ...base.files import explain, read_regular
-from ...base.paths import split
-from ...base.secret_patterns import STORE_SECRETS
+from ...base.hiding.secret_patterns import STORE_SECRETS
 from ..stores.base import TYPES
 from ..stores.credentials import CREDENTIALS, TEMPORARY_CREDENTIALS
 from ..stores.options import LOCK_OPTIONS, parse_stores

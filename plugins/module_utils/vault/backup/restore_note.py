@@ -12,11 +12,11 @@ import json
 import os
 from dataclasses import asdict, dataclass
 
+from ...base.disk.files import damaged_file_error, explain, read_json
+from ...base.disk.owned_files import Content, put
+from ...base.disk.paths import set_up_directory
 from ...base.errors import FileError
-from ...base.files import damaged_file_error, explain, read_json
 from ...base.formats import check_format
-from ...base.owned_files import Content, put
-from ...base.paths import set_up_directory
 from ...base.times import parse_time
 from ...base.untrusted import DataError, check_types
 from ..snapshot.manifest import Manifest

@@ -17,9 +17,9 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import IO, Any
 
+from ...base.disk.files import MAX_SECRET_BYTES, new_file
 from ...base.durations import WHOLE_DAYS
 from ...base.errors import CustodesError, ManifestError, StoreError
-from ...base.files import MAX_SECRET_BYTES, new_file
 from ..catalog.escrows import locate_folder
 from ..snapshot.manifest import FORMAT
 from ..snapshot.names import SERVER_FILES_FOLDER, SUFFIX, UNKNOWN_TIME

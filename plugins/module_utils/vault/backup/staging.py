@@ -12,8 +12,8 @@ from datetime import datetime
 from itertools import chain, islice
 from pathlib import Path
 
+from ...base.disk.files import new_file
 from ...base.errors import FileError, SnapshotError
-from ...base.files import new_file
 from ..catalog.clusters import Neighbors, Seen, advise, describe_rivals
 from ..catalog.copies import Copy, isolate_store, iter_valid_copies, list_store, sort_newest_first
 from ..catalog.fetch import fetch

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from ...base import textfile
 from ...base.errors import CustodesError, VaultError
+from ...base.host import textfile
 from ...base.untrusted import sanitize
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection

@@ -9,8 +9,8 @@ from dataclasses import asdict, dataclass, field
 from datetime import datetime
 from pathlib import Path
 
+from ...base.disk.files import read_own_json, write_json
 from ...base.errors import FileError
-from ...base.files import read_own_json, write_json
 from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types
 from ..snapshot.manifest import Manifest, check_fields

@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from ...base.disk.files import explain
 from ...base.errors import CustodesError, FileError, SnapshotMismatchError
-from ...base.files import explain
 from ..snapshot.archive import SnapshotInfo
 from ..snapshot.compression import GZIP_ERRORS, is_wrapped
 

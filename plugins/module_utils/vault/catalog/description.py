@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from ...base.disk.files import explain
 from ...base.errors import FileError, SnapshotError
-from ...base.files import explain
 from ..snapshot.chosen import ChosenSnapshot, describe_content
 from ..snapshot.manifest import read_manifest, verify
 from ..snapshot.names import format_taken_at

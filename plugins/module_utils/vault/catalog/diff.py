@@ -19,9 +19,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ...base.disk.files import explain
+from ...base.disk.paths import open_for_reading
 from ...base.errors import SnapshotCorruptError
-from ...base.files import explain
-from ...base.paths import open_for_reading
 from ...base.text import escape_line
 from ...formats.protobuf import read_next, read_varint
 from ..snapshot.manifest import known_dependencies

@@ -14,8 +14,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import IO
 
+from ...base.disk.files import explain, new_file, write_json
 from ...base.errors import FileError, SnapshotError, StoreError
-from ...base.files import explain, new_file, write_json
 from ...base.times import parse_datetime
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.chosen import ChosenSnapshot, Replay, RestoreTest, describe_content

@@ -13,9 +13,9 @@ from datetime import datetime, timezone
 from itertools import takewhile
 from pathlib import Path
 
+from ...base.disk.files import write_json
+from ...base.disk.paths import discard_tree, make_directory, make_temporary_directory, remove_file, rename
 from ...base.errors import CustodesError, SnapshotError
-from ...base.files import write_json
-from ...base.paths import discard_tree, make_directory, make_temporary_directory, remove_file, rename
 from ...base.text import escape_line
 from ...base.times import format_exact_time
 from ..raft_log.entries import Entry

@@ -10,15 +10,15 @@ import shlex
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ...base.disk.files import write_json
+from ...base.disk.paths import remove_file
 from ...base.errors import ServiceError
-from ...base.files import write_json
-from ...base.journal import read_last_run
-from ...base.paths import remove_file
+from ...base.host.journal import read_last_run
 from ...base.untrusted import load_json
 from ...services.program import AGENT
 from ...services.service import CommandRunner
-from ..node.agent_messages import SKIPPED
-from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND, RESTORE_TEST_REQUEST
+from ..node.agent.messages import SKIPPED
+from ..node.agent.units import RESTORE_TEST, RESTORE_TEST_COMMAND, RESTORE_TEST_REQUEST
 
 Feeder = Callable[[Sequence[str], str], tuple[int, str, str]]
 """Runs a program with a standard input."""

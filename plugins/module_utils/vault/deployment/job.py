@@ -11,17 +11,17 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 
-from ...base.install import build_diff
-from ...base.paths import set_up_directory
+from ...base.disk.install import build_diff
+from ...base.disk.paths import set_up_directory
 from ...services.desired_state import CONFIG_DIRECTORY, UNITS_DIRECTORY, DesiredState, File, Host
 from ...services.program import AGENT, Builder
 from ...services.service import CommandRunner, Outcome, Service
 from ...vault_api.sites.record import write_site
 from ..backup.restore_note import RestoreNote, write_note
-from ..node import agent_environment as environment
-from ..node.agent_files import SavedFile, restore_files
-from ..node.agent_jobs import SECRET_ID, Job, RestoreTestJob
-from ..node.agent_units import name_raft_log_service
+from ..node.agent import environment
+from ..node.agent.files import SavedFile, restore_files
+from ..node.agent.jobs import SECRET_ID, Job, RestoreTestJob
+from ..node.agent.units import name_raft_log_service
 from ..node.packages import install_bubblewrap
 from ..sandbox.bubblewrap import find_obstacle
 from .log_service import remove_log_service

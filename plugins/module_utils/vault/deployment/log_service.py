@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from ...base.disk.owned_files import put
+from ...base.disk.paths import discard_tree
 from ...base.errors import ServiceError
-from ...base.owned_files import put
-from ...base.paths import discard_tree
 from ...services.desired_state import UNITS_DIRECTORY, Host
 from ...services.service import CommandRunner
-from ..node.agent_units import name_raft_log_service
+from ..node.agent.units import name_raft_log_service
 from ..raft_log import metrics
 from ..raft_log.status import Mailbox
 

@@ -9,15 +9,15 @@ import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
+from ...base.disk.files import explain
+from ...base.disk.paths import remove_empty_directory, remove_tree
 from ...base.errors import ServiceError
-from ...base.files import explain
-from ...base.paths import remove_empty_directory, remove_tree
 from ...services.desired_state import CONFIG_DIRECTORY, DesiredState, Host
 from ...services.program import AGENT, HOME
 from ...services.service import CommandRunner, Service
 from ..backup.restore_note import NOTE_FILE
-from ..node.agent_jobs import ADDED_STORES, SECRET_ID
-from ..node.agent_units import RESTORE_TEST
+from ..node.agent.jobs import ADDED_STORES, SECRET_ID
+from ..node.agent.units import RESTORE_TEST
 from .log_service import remove_log_service
 
 

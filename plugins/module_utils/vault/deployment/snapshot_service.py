@@ -14,19 +14,19 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
+from ...base.disk.files import read_json
+from ...base.disk.service_paths import Permissions, ensure_directory
 from ...base.errors import FileError, ServiceError
-from ...base.files import read_json
-from ...base.journal import read_last_run
-from ...base.service_paths import Permissions, ensure_directory
+from ...base.host.journal import read_last_run
 from ...services.desired_state import DesiredState, File
 from ...services.program import AGENT, Builder
 from ...services.service import CommandRunner, Outcome, Service
 from ...vault_api.sites.record import STAGE_DIRECTORY
 from ..backup.state import STATE
-from ..node.agent_environment import INTERPRETER
-from ..node.agent_jobs import SnapshotJob
-from ..node.agent_messages import LOGIN_FAILED
-from ..node.agent_units import SNAPSHOT_USER, name_raft_log_service
+from ..node.agent.environment import INTERPRETER
+from ..node.agent.jobs import SnapshotJob
+from ..node.agent.messages import LOGIN_FAILED
+from ..node.agent.units import SNAPSHOT_USER, name_raft_log_service
 from .log_service import remove_log_service
 
 _SHARED_STATE = "/var/lib/custodes"

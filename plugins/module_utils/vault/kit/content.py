@@ -15,9 +15,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ...base.disk.files import explain, read_regular
 from ...base.errors import ConfigError, FileError
-from ...base.files import explain, read_regular
-from ...base.redaction import find_inline_secrets
+from ...base.hiding.redaction import find_inline_secrets
 from ...base.text_files import decode_certificates, select_certificates
 from ...vault_api.seal import PUBLIC_OPTIONS
 from ...vault_api.sites.record import GROUPS

@@ -12,8 +12,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ...base.disk.files import read_json
 from ...base.errors import ConfigError, StoreError
-from ...base.files import read_json
 from ...base.untrusted import sanitize
 from ..backup.objective import Objective
 from ..stores.spec import read_stores

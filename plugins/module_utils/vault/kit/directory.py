@@ -18,11 +18,11 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Protocol
 
-from ...base.directories import open_directory, open_path
+from ...base.disk.directories import open_directory, open_path
+from ...base.disk.files import explain, new_file, read_json
+from ...base.disk.paths import make_directory, remove_tree
 from ...base.errors import FileError
-from ...base.files import explain, new_file, read_json
 from ...base.formats import check_format
-from ...base.paths import make_directory, remove_tree
 from . import namespace, servers
 from .content import COLLECTION, PUBLIC_VARIABLES, UPDATE, VARIABLES, Content, Request, read_collection
 from .copies import extend_revisions

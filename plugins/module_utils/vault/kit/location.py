@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
+from ...base.disk.files import read_json
 from ...base.errors import FileError
-from ...base.files import read_json
 
 MARKER = "kit.json"
 """Has ``format``, ``cluster_id``, ``cluster_name``, and in ``files`` the SHA-256 of each file as it was written.

@@ -11,8 +11,8 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Optional
 
+from ...base.disk.files import damaged_file_error, explain, read_json
 from ...base.errors import FileError, NewerFormatError
-from ...base.files import damaged_file_error, explain, read_json
 from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types, load_json
 

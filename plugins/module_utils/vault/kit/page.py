@@ -8,9 +8,9 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator
 
-from ...base.redaction import hide_url
+from ...base.hiding.redaction import hide_url
 from ...pki.own_pki import list_sign_paths
-from ..node.saved_server import get_program_entry
+from ..node.server.saved import get_program_entry
 from ..stores.credentials import has_credentials
 from ..stores.spec import StoreSpec
 from .content import COLLECTION, INVENTORY, KEY_FILE, LOCK, RUNBOOKS, Content, EntryPoint

@@ -13,7 +13,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ...base.redaction import find_inline_secrets
+from ...base.hiding.redaction import find_inline_secrets
 from ..backup.recovery_kit import Template
 from ..stores import STORES_SPEC
 

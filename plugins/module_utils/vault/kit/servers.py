@@ -12,12 +12,12 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, get_args, get_origin, get_type_hints
 
+from ...base.disk.files import read_json
 from ...base.errors import FileError, NewerFormatError
-from ...base.files import read_json
 from ...base.formats import check_format
 from ...base.untrusted import DataError, check_types
 from ...pki.own_pki import OwnPki
-from ..node.saved_server import Entry, Kind, SavedServer, select
+from ..node.server.saved import Entry, Kind, SavedServer, select
 
 FILE = "servers.json"
 FORMAT = 2

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...base.errors import ConfigError, StoreError
-from ...base.secret_values import clean_secrets
+from ...base.hiding.secret_values import clean_secrets
 from ..backup.recovery_kit import drop_backup_options
 from ..catalog.copies import isolate_store
 from ..stores import open_store

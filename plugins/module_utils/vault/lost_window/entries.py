@@ -19,7 +19,7 @@ from typing import Any, NamedTuple, Optional, Union
 
 from ...base.times import parse_exact_time
 from ...base.untrusted import read_object_at
-from ...logs.search_queries import MESSAGE_FIELDS
+from ...logs.backends.search_queries import MESSAGE_FIELDS
 
 HMAC = re.compile(r"hmac-sha256:[0-9a-f]{64}")
 MAX_TEXT = 1024

@@ -17,8 +17,8 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any, Optional, cast
 
+from ...base.disk.files import append_line, new_file, read_own_json, write_json
 from ...base.errors import AuditError, CustodesError, FileError, NewerFormatError
-from ...base.files import append_line, new_file, read_own_json, write_json
 from ...base.formats import check_format
 from ...base.text import escape_line
 from ...base.times import format_exact_time, normalize_time, parse_exact_time

@@ -21,7 +21,7 @@ import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Optional
 
-from ...base.input_files import open_input
+from ...base.disk.input_files import open_input
 from ...base.text_files import detect_encoding
 from ...base.untrusted import DataError, read_object_at
 from .entries import Record, clean_text, is_docker_record, read_message

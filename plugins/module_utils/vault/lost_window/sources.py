@@ -18,8 +18,8 @@ from urllib.parse import quote, unquote, urlencode
 
 from ...base.errors import HttpError, LogsError, ResponseTooLargeError
 from ...base.untrusted import DataError, check_types
-from ...logs.backends import Backend, call_api, validate_backend
-from ...logs.search_queries import MESSAGE_FIELDS
+from ...logs.backends.search import Backend, call_api, validate_backend
+from ...logs.backends.search_queries import MESSAGE_FIELDS
 from .entries import Entry, Record, get_object
 from .log_files import Report, read_files
 

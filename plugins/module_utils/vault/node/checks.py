@@ -20,17 +20,17 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ...base.directories import open_directory
+from ...base.disk.directories import open_directory
+from ...base.disk.files import explain
 from ...base.errors import FileError, RecoveryError, VaultConfigError
-from ...base.files import explain
 from ...base.times import seconds_until
 from ...base.untrusted import DataError, check_types, sanitize
 from ...net import http_api, transport
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import Manifest, known_dependencies
 from ..snapshot.passport import get_passport
-from .server_config import ServerConfig, read_own_configuration, summarize
-from .server_process import ServerProcess, run_as_server
+from .server.config import ServerConfig, read_own_configuration, summarize
+from .server.process import ServerProcess, run_as_server
 
 MAX_AUDIT_DEVICES = 16
 """Limits the connections that a forged manifest can cause."""

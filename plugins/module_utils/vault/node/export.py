@@ -15,9 +15,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO, Any
 
+from ...base.disk.files import explain, new_file, read_json
+from ...base.disk.paths import discard_tree, make_temporary_directory, open_for_reading, set_owner, set_up_directory
 from ...base.errors import FileError, RecoveryError
-from ...base.files import explain, new_file, read_json
-from ...base.paths import discard_tree, make_temporary_directory, open_for_reading, set_owner, set_up_directory
 from ...base.untrusted import DataError, check_types
 from ...net import transport
 from ...net.tls import create_tls_context

@@ -15,9 +15,9 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from ...base import service_paths
+from ...base.disk import service_paths
+from ...base.disk.owned_files import Content
 from ...base.errors import RecoveryError
-from ...base.owned_files import Content
 
 Run = Callable[[Sequence[str]], "tuple[int, str]"]
 

@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any
 
 from ...base.errors import RecoveryError
-from .backup_agent import find_agent
+from .agent.status import find_agent
 from .checks import inspect_server
 from .lock import lock_node
 from .origin_query import query_nodes
-from .server_process import find_data_directory, find_server, read_main_pid
+from .server.process import find_data_directory, find_server, read_main_pid
 
 
 def inspect_node(

@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple, TypedDict
 
-from ...base import owned_files
+from ...base.disk import owned_files
 from ...base.errors import RecoveryError, VaultConfigError
 from ...formats.hcl import MAX_LENGTH
 from ...vault_api.configuration import Configuration, parse_environment
-from .server_config import read_configuration
-from .server_identity import Identity, read_identity
-from .server_process import ServerProcess, find_server, read_main_pid
+from .server.config import read_configuration
+from .server.identity import Identity, read_identity
+from .server.process import ServerProcess, find_server, read_main_pid
 
 Run = Callable[[Sequence[str]], tuple[int, str]]
 

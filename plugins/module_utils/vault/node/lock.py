@@ -21,11 +21,11 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from ...base.directories import Directory, open_directory
+from ...base.disk.directories import Directory, open_directory
+from ...base.disk.files import explain, read_json
+from ...base.disk.paths import split
 from ...base.errors import FileError
-from ...base.files import explain, read_json
 from ...base.formats import check_format
-from ...base.paths import split
 
 FORMAT = 1
 RACE_GRACE_PERIOD = 15.0

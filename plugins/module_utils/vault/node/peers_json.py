@@ -11,9 +11,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ...base.directories import open_directory
+from ...base.disk.directories import open_directory
+from ...base.disk.files import explain
 from ...base.errors import FileError, QuorumError
-from ...base.files import explain
 from .raft_data import DATABASE, PEERS, is_in_use
 
 

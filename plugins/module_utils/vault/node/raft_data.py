@@ -20,10 +20,10 @@ from pathlib import Path
 from typing import IO, Any
 from urllib.parse import urlsplit
 
-from ...base.directories import MAX_DEPTH, Directory, copy_owner_and_mode, open_directory
+from ...base.disk.directories import MAX_DEPTH, Directory, copy_owner_and_mode, open_directory
+from ...base.disk.files import explain
+from ...base.disk.paths import set_permissions
 from ...base.errors import FileError, QuorumError
-from ...base.files import explain
-from ...base.paths import set_permissions
 from ...base.untrusted import DataError
 from ...formats.bolt import read_values
 from ...net.ports import probe_ports

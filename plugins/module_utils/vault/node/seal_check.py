@@ -18,19 +18,19 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ...base.disk.files import read_regular
+from ...base.disk.install import validation_directory
+from ...base.disk.owned_files import Content, put
+from ...base.disk.paths import set_up_directory
 from ...base.errors import CustodesError, RecoveryError, VaultConfigError
-from ...base.files import read_regular
-from ...base.install import validation_directory
-from ...base.owned_files import Content, put
-from ...base.paths import set_up_directory
-from ...base.redaction import Redactor, hide_in_file, list_values, mask_values
+from ...base.hiding.redaction import Redactor, hide_in_file, list_values, mask_values
 from ...base.untrusted import MAX_BYTES, load_json
 from ...vault_api.configuration import Configuration, list_config_paths, parse_environment
 from ...vault_api.seal import Seal
 from .check_results import FAILED, NOT_CHECKED, PASSED
 from .checks import check_kms
-from .server_config import ServerConfig, has_key, read_own_configuration, summarize
-from .server_process import ServerProcess
+from .server.config import ServerConfig, has_key, read_own_configuration, summarize
+from .server.process import ServerProcess
 from .transient_units import RUN_TRANSIENT, explain_start_failure
 
 Run = Callable[[Sequence[str]], tuple[int, str]]

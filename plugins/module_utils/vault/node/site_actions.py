@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from ...base import service_paths
+from ...base.disk import service_paths
+from ...base.disk.files import explain
+from ...base.disk.owned_files import Content
+from ...base.disk.paths import make_directory
 from ...base.errors import FileError, RecoveryError, VaultConfigError
-from ...base.files import explain
-from ...base.owned_files import Content
-from ...base.paths import make_directory
 from ...net.addresses import resolve_name
 from ...net.ports import probe_ports
 from ...vault_api.configuration import Configuration
@@ -29,9 +29,9 @@ from .origin_query import query_nodes
 from .peers_json import write_peers
 from .raft_data import DATABASE, back_up_data, is_in_use, read_peers, wait_until_closed
 from .seal_check import check_seal
-from .server_config import read_configuration
-from .server_identity import read_generated_id, read_identity
-from .server_process import ServerProcess, find_data_directory, find_server, find_unit, list_ports, read_main_pid
+from .server.config import read_configuration
+from .server.identity import read_generated_id, read_identity
+from .server.process import ServerProcess, find_data_directory, find_server, find_unit, list_ports, read_main_pid
 
 ACTIONS = (
     *("inspect", "record", "stop", "start", "set_aside", "promote", "fence"),

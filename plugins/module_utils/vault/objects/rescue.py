@@ -12,8 +12,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from ...base.disk.files import append_line, reserved_json
 from ...base.errors import SecretsError
-from ...base.files import append_line, reserved_json
 from ...base.times import format_now
 from ..catalog import passed_over
 from ..snapshot.chosen import get_moment

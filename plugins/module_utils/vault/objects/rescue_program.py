@@ -12,12 +12,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from ...base.disk.paths import open_for_reading
 from ...base.errors import RecoveryError, RestoredNodeError, StoreError
-from ...base.paths import open_for_reading
-from ...base.programs import find_installed
+from ...base.host.programs import find_installed
 from ..backup import server_files
 from ..kit.servers import SavedServers
-from ..node.saved_server import get_program_entry
+from ..node.server.saved import get_program_entry
 from ..recovery.rebuild.program import find_program_problem, read_binary
 from ..sandbox.node import choose_binary
 from ..sandbox.node_options import NodeOptions

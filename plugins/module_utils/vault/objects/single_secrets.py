@@ -23,8 +23,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ...base.disk.files import append_line, new_file, read_own_json, write_json
 from ...base.errors import CustodesError, SecretsError, VaultConfigError
-from ...base.files import append_line, new_file, read_own_json, write_json
 from ...base.text import escape_line
 from ...base.times import format_now, parse_time
 from ...vault_api.client import VaultClient

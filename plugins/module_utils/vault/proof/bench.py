@@ -11,13 +11,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from ...base.files import new_file
-from ...base.paths import make_directory, open_for_reading
+from ...base.disk.files import new_file
+from ...base.disk.paths import make_directory, open_for_reading
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
 from ...vault_api.login.history import LoginHistory
 from ..catalog.fetch import FetchResult
-from ..node.public_config import PublicConfig
+from ..node.server.public_config import PublicConfig
 from ..recovery.engine.settings import Settings
 from ..sandbox.node import Restored, restored_node
 from ..sandbox.node_options import NodeOptions

@@ -11,8 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from ...base.disk.paths import make_directory
 from ...base.errors import CustodesError, RestoredNodeError
-from ...base.paths import make_directory
 from ...vault_api.own_objects import CANARY
 from ..catalog.fetch import FetchResult
 from ..catalog.proven import ESCROW, SHARES

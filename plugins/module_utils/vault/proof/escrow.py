@@ -20,9 +20,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ...base.disk.files import new_file
+from ...base.disk.service_paths import is_exposed
 from ...base.errors import CustodesError, EscrowError, FileError, SnapshotError
-from ...base.files import new_file
-from ...base.service_paths import is_exposed
 from ...net.ports import probe_ports
 from ...vault_api.configuration import Configuration
 from ...vault_api.products import OPENBAO

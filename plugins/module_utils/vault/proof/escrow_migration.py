@@ -22,10 +22,10 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ...base.disk.files import explain, new_file
+from ...base.disk.paths import discard_tree, make_directory
 from ...base.errors import CustodesError, EscrowError, VaultError, VaultUnreachableError
-from ...base.files import explain, new_file
-from ...base.paths import discard_tree, make_directory
-from ...base.programs import find_installed
+from ...base.host.programs import find_installed
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
 from ...vault_api.login.generate_root import generate_root

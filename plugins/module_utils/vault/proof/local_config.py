@@ -16,8 +16,8 @@ from ...formats import hcl
 from ...formats.hcl_tokens import Scalar
 from ...vault_api.configuration import SEAL_KEYWORDS, Configuration, Stanza, is_true
 from ...vault_api.seal import Seal
-from ..node.public_config import WITHHELD, PublicConfig
-from ..node.server_texts import Keys, map_options
+from ..node.server.public_config import WITHHELD, PublicConfig
+from ..node.server.texts import Keys, map_options
 from ..sandbox.bubblewrap import Sandbox
 from ..sandbox.certificate import LOOPBACK, loopback_certificate
 

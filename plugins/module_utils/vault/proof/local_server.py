@@ -19,9 +19,9 @@ from ...base.settings import Kind, read
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
 from ...vault_api.nodes.health import NodeHealth, read_health
-from ..node.server_config import read_configuration
-from ..node.server_process import find_server_unit
-from ..node.server_seal import get_program, read_plugin_config, read_seals
+from ..node.server.config import read_configuration
+from ..node.server.process import find_server_unit
+from ..node.server.seal import get_program, read_plugin_config, read_seals
 from ..sandbox.node_options import NodeOptions
 
 _SPEC: dict[str, tuple[Kind, Any]] = {

@@ -9,9 +9,9 @@ import textwrap
 from collections.abc import Iterator
 from pathlib import Path
 
-from ...base.files import new_file, write_json
-from ...base.page import Page
+from ...base.disk.files import new_file, write_json
 from ...base.text import escape_line
+from ...report.frame import Page
 from .checks import FAILED, NOT_TESTED, PROVEN
 from .run import Record
 from .upgrade import BREAKS, SAFE, UNKNOWN

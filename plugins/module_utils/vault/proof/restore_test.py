@@ -13,7 +13,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional, TypedDict, cast
 
-from ...base import textfile
+from ...base.disk.files import read_own_json, write_json
 from ...base.durations import SECONDS
 from ...base.errors import (
     BusyError,
@@ -25,8 +25,8 @@ from ...base.errors import (
     RestoredNodeError,
     VaultPermissionError,
 )
-from ...base.files import read_own_json, write_json
 from ...base.formats import check_format
+from ...base.host import textfile
 from ...base.settings import Kind, read
 from ...base.times import format_now
 from ...base.untrusted import sanitize
@@ -41,7 +41,7 @@ from ..catalog.passed_over import omit_described
 from ..catalog.proven import COUNTS, RESTORE, RESTORE_TEST, Trial, find_last_passed_test, list_own, make_trial
 from ..catalog.request import NEWEST, Request
 from ..catalog.restore_tests import DAMAGED, FAILED, PASSED, RESULTS
-from ..node import agent_units
+from ..node.agent import units as agent_units
 from ..objects import secrets_compare, secrets_objects
 from ..sandbox.node import Restored, download, restored_node
 from ..sandbox.node_options import NODE_SPEC, NodeOptions

@@ -10,12 +10,12 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from typing import NamedTuple
 
+from ...base.disk.files import new_file
 from ...base.errors import CustodesError, NodeStartError
-from ...base.files import new_file
 from ...vault_api.configuration import Configuration
 from ...vault_api.seal import Seal
 from ...vault_api.server_log import hide_in_server_error
-from ..node.public_config import PublicConfig
+from ..node.server.public_config import PublicConfig
 from ..sandbox.bubblewrap import Sandbox, list_needed_paths
 from ..sandbox.node import EphemeralNode, find_program
 from ..sandbox.workspace import remove_directory

@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
+from ...base.disk.files import new_file
 from ...base.errors import CustodesError, NodeStartError, VaultConfigError, VaultError
-from ...base.files import new_file
 from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import generate_root
 from ...vault_api.mounts.dead import Mount, format_mounts, is_external

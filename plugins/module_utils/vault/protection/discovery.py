@@ -11,10 +11,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ...base.disk.files import new_file
+from ...base.disk.paths import make_directory
 from ...base.errors import CustodesError
-from ...base.files import new_file
-from ...base.paths import make_directory
-from ...base.secret_values import clean_secrets
+from ...base.hiding.secret_values import clean_secrets
 from ...settings.declaration import Options
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
@@ -26,7 +26,7 @@ from ...vault_api.products import read_variable
 from ..kit.store_access import find_exported_key
 from ..stores.credentials import CREDENTIALS, drop_credentials
 from ..stores.spec import StoreSpec
-from . import storage
+from .destinations import storage
 from .nodes import Host
 from .observation import LOGINS
 

@@ -15,7 +15,7 @@ from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
 from ...vault_api.nodes.operator import find_missing_permissions
 from ...vault_api.own_objects import AUTH_MOUNT, SNAPSHOT, get_role_path
-from ..node.agent_jobs import SECRET_ID, SPARE_SECRET_ID
+from ..node.agent.jobs import SECRET_ID, SPARE_SECRET_ID
 from .access import SPARE_HOLDER, Change
 from .observation import Cluster
 from .run import Run

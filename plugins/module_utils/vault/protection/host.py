@@ -13,11 +13,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypedDict
 
-from ...base import exporter
+from ...base.disk.files import read_json, read_secret
 from ...base.errors import FileError, RecoveryError, VaultConfigError
-from ...base.files import read_json, read_secret
 from ...base.formats import check_format
-from ...base.programs import find_installed
+from ...base.host import exporter
+from ...base.host.programs import find_installed
 from ...base.text_files import select_certificates
 from ...base.untrusted import load_json
 from ...services.needs import has_fapolicyd, read_systemd_version
@@ -26,17 +26,17 @@ from ...vault_api.products import parse_version, read_variable
 from ...vault_api.sites.record import RECORD_FILE, STAGE_DIRECTORY
 from ..backup.capacity import read_free_bytes
 from ..catalog.history import History, read_history
-from ..node.agent_environment import Python, describe_python
-from ..node.agent_files import SavedFile, save_files
-from ..node.agent_jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID
-from ..node.agent_units import RESTORE_TEST, RESTORE_TEST_COMMAND
-from ..node.backup_agent import find_archiver_problem, find_timer_problem
+from ..node.agent.environment import Python, describe_python
+from ..node.agent.files import SavedFile, save_files
+from ..node.agent.jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID
+from ..node.agent.status import find_archiver_problem, find_timer_problem
+from ..node.agent.units import RESTORE_TEST, RESTORE_TEST_COMMAND
 from ..node.own_addresses import list_own_addresses
-from ..node.server_config import read_configuration
-from ..node.server_identity import read_identity
-from ..node.server_process import find_server_unit
-from ..node.server_seal import get_program, read_audit_config, read_plugin_config, read_seals
-from ..node.tls_files import find_join_name
+from ..node.server.config import read_configuration
+from ..node.server.identity import read_identity
+from ..node.server.process import find_server_unit
+from ..node.server.seal import get_program, read_audit_config, read_plugin_config, read_seals
+from ..node.tls.files import find_join_name
 from ..sandbox.bubblewrap import find_obstacle
 from ..snapshot.manifest import Manifest
 from ..stores import open_store
@@ -98,7 +98,7 @@ class Facts(TypedDict, total=False):
         python: None if it does not run.
         sandbox_obstacle: see `sandbox.find_obstacle`.
         timeout: the time limit of the installed snapshot service.
-        timer_problem, archiver_problem: see vault/node/backup_agent.py. Only a host with a snapshot agent has them.
+        timer_problem, archiver_problem: see vault/node/agent/status.py. Only a host with a snapshot agent has them.
         data_free_bytes: the free disk space in the data directory of the running server, or None.
         units: the UNIT_OPTIONS of each service in `configs`.
         files: see `save_files`.

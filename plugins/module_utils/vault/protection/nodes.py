@@ -18,7 +18,7 @@ from ...vault_api.client import VaultClient
 from ...vault_api.nodes.health import NodeHealth, read_health
 from ...vault_api.route import Route
 from ..stores.spec import StoreSpec, read_stores
-from . import storage
+from .destinations import storage
 from .host import Facts
 from .hosts.installed import InstalledAgent
 

@@ -33,10 +33,11 @@ from ..catalog.request import Request
 from ..snapshot.passport import get_passport
 from ..stores import open_store
 from ..stores.spec import StoreSpec, read_stores
-from . import access, storage
+from . import access
+from .destinations import storage
 from .host import Server
 from .nodes import find_nodes, read_members
-from .pod_proof import observe_pod
+from .proving.pod_proof import observe_pod
 from .run import Run
 
 LOGINS = {

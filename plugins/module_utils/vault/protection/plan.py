@@ -15,14 +15,15 @@ from ..assessment.fixes import format_span
 from ..backup.schedule import HOUR, get_interval
 from ..catalog.escrows import Fit
 from ..stores.spec import StoreSpec
-from . import access, log_archive
+from . import access
+from .destinations import log_archive
+from .for_kit.saved_agent import HEARTBEAT, POD_HEARTBEAT
 from .nodes import Host
 from .observation import Cluster, Protection
-from .placement import Place, Placement
 from .pods.target import Target
+from .proving.placement import Place, Placement
+from .proving.sandbox_place import SandboxPlace
 from .run import Run
-from .sandbox_place import SandboxPlace
-from .saved_agent import HEARTBEAT, POD_HEARTBEAT
 
 _GIVE_SHARES = "Enter them at the prompt, or set vault_key_shares"
 

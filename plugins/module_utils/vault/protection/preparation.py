@@ -20,11 +20,15 @@ from ...vault_api.own_objects import AUTH_MOUNT, RECOVERY, RESTORE_TEST, SNAPSHO
 from ...vault_api.products import OPENBAO
 from ..sandbox import bubblewrap as sandbox
 from ..stores.spec import StoreSpec
-from . import access, log_archive, moves, own_connection, proof
+from . import access, own_connection
 from .access import Logins
+from .destinations import log_archive, moves
+from .destinations.storage import LOG_KEY
+from .destinations.store_choice import StoreChoice
+from .destinations.weakening import list_weakenings
+from .for_kit.kit_options import PREVIOUS, describe_kit
 from .former_hosts import plan_cleanup
 from .hosts.plans import HostPlanner, ask_test_node, describe_pod_proof
-from .kit_options import PREVIOUS, describe_kit
 from .observation import (
     LOGINS,
     Cluster,
@@ -35,16 +39,14 @@ from .observation import (
     observe_cluster,
     observe_protection,
 )
-from .placement import Placement, choose_placement
 from .plan import Answers, Plan, ShareUse, find_source, takes_snapshot
 from .pods.plan import CronJob, ProtectedCronJob
 from .pods.target import Target, choose_target
+from .proving import proof
+from .proving.placement import Placement, choose_placement
+from .proving.sandbox_place import SandboxPlace, place_shamir_proof
 from .questions import Interview, confirm
 from .run import Run
-from .sandbox_place import SandboxPlace, place_shamir_proof
-from .storage import LOG_KEY
-from .store_choice import StoreChoice
-from .weakening import list_weakenings
 from .work import ControllerPlan, HostPlan, Work
 
 _PLACEHOLDER = {"auth_method": "approle", "role_id": "new", "secret_id": "new"}

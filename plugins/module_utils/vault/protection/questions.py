@@ -16,8 +16,8 @@ from ...settings.declaration import Options
 from ...vault_api.login.auth import find_token
 from ...vault_api.login.key_shares import parse_key_shares
 from ..stores.spec import StoreSpec
+from .destinations.storage import choose_heartbeat_proxy
 from .run import Run
-from .storage import choose_heartbeat_proxy
 
 KEY_SHARES = "vault_protect_key_shares"
 

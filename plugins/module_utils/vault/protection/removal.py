@@ -14,7 +14,7 @@ from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
 from ...vault_api.nodes.health import read_health
 from ...vault_api.own_objects import AUTH_MOUNT, KV_MOUNT, MARK, ROLES, get_policy_name, get_role_path
-from ..node.agent_jobs import ADDED_STORES
+from ..node.agent.jobs import ADDED_STORES
 from . import access
 from .nodes import Host
 from .observation import check_hosts, check_namespace

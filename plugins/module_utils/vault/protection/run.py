@@ -13,7 +13,7 @@ from typing import Any
 from ...settings.declaration import Basis, Kept, Options, Variables
 from ..backup.objective import Objective
 from ..stores.spec import StoreSpec, read_stores
-from . import saved_agent
+from .for_kit import saved_agent
 from .hosts.installed import InstalledAgent, read_test_settings
 from .merge import Installed, merge, select_kept
 from .nodes import Host

@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from datetime import datetime, timezone
 from typing import Any
 
-from ...base import exporter
 from ...base.durations import WHOLE_SECONDS, format_duration, parse_duration
+from ...base.host import exporter
 from ...settings.declaration import Basis, Kept, Options, Settings, declare
 from ...settings.parsers import as_given, one_of, to_bool, to_dict, to_list, to_text, to_words
 from ..backup.objective import Deployed, Objective, derive_plan

@@ -11,7 +11,7 @@ from enum import Enum
 from typing import Any, NamedTuple
 
 from ...base.errors import ProtectionError
-from ...base.secret_values import clean_secrets
+from ...base.hiding.secret_values import clean_secrets
 from ...settings.declaration import Options
 from ...vault_api.connection import Connection
 from ...vault_api.login.history import LoginHistory
@@ -19,18 +19,18 @@ from ...vault_api.own_objects import RECOVERY, RESTORE_TEST
 from ..kit.store_access import VARIABLE
 from ..stores.credentials import CREDENTIALS, QUESTIONS, TEMPORARY_CREDENTIALS
 from ..stores.spec import StoreSpec, read_stores
-from . import log_archive
 from .access import SPARE
+from .destinations import log_archive
+from .destinations.store_choice import StoreChoice
+from .for_kit.kit_options import PREVIOUS, describe_kit
+from .for_kit.saved_agent import KIT_KEY, SavedAgent
 from .hosts.plans import HostPlanner
-from .kit_options import PREVIOUS, describe_kit
 from .observation import LOGINS, Cluster, Protection, Reader, check_hosts, observe_cluster
-from .placement import choose_placement
 from .plan import Answers, Plan
+from .proving.placement import choose_placement
 from .questions import Interview
 from .run import Run
-from .saved_agent import KIT_KEY, SavedAgent
 from .settings import DEFAULT_RPO
-from .store_choice import StoreChoice
 from .work import HostPlan
 
 _STORE = "vault_recovery_store"

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from ...base.files import explain
+from ...base.disk.files import explain
 from ...base.untrusted import MAX_TIME, DataError
 from ...formats.bolt import read_leaf, read_values
 from ...formats.protobuf import Message

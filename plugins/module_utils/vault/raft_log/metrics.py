@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 
-from ...base.textfile import Family, render_gauges
+from ...base.host.textfile import Family, render_gauges
 
 PREFIX = "vault_snapshot_log_"
 

@@ -18,8 +18,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import IO, NamedTuple
 
+from ...base.disk.paths import discard_tree, make_directory
 from ...base.errors import FileError
-from ...base.paths import discard_tree, make_directory
 from ...net.deadline import start_in_thread
 from ..snapshot.archive import SnapshotInfo
 from .chain import Chain, Proof

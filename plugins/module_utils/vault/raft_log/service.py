@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple, Protocol
 
-from ...base import textfile
 from ...base.errors import BusyError, CustodesError
+from ...base.host import textfile
 from ...base.times import CLOCK_TOLERANCE
 from ...net.deadline import start_in_thread
 from ..snapshot.archive import SnapshotInfo

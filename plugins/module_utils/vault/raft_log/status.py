@@ -11,8 +11,8 @@ import time
 from pathlib import Path
 from typing import Any
 
+from ...base.disk.files import new_file, read_own_json
 from ...base.errors import FileError
-from ...base.files import new_file, read_own_json
 
 GRACE_SECONDS = 60
 """An election, a restart of the service or a new chain may take this long."""

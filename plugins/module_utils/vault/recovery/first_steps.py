@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 
+from ...base.disk.files import read_json
 from ...base.errors import CustodesError, RecoveryError
-from ...base.files import read_json
 from ...vault_api.sites.record import GROUPS
 from ..kit.location import MARKER, find_kit
 from ..kit.namespace import read_namespace

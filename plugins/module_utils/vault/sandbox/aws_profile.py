@@ -9,10 +9,10 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
-from ...base.command_output import hide_in_output
 from ...base.errors import NodeStartError
+from ...base.hiding.command_output import hide_in_output
 from ...net.aws_mfa import refuse_mfa_prompt
-from ..node.server_seal import AWS_FILES
+from ..node.server.seal import AWS_FILES
 
 _OWN_CREDENTIALS = ("access_key", "shared_creds_filename", "web_identity_token_file")
 _PROFILE_VARIABLES = ("AWS_PROFILE", "AWS_DEFAULT_PROFILE", *AWS_FILES)

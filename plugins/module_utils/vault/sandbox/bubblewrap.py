@@ -20,9 +20,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from ...base.disk.memory_files import write_to_memory
+from ...base.disk.paths import make_directory, open_file, open_private_directory, set_up_directory
 from ...base.errors import RestoredNodeError
-from ...base.memory_files import write_to_memory
-from ...base.paths import make_directory, open_file, open_private_directory, set_up_directory
 from ...base.text import shorten_output
 from ...vault_api.configuration import Configuration
 from ...vault_api.seal import Seal

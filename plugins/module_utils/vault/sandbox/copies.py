@@ -14,7 +14,7 @@ import stat
 from contextlib import ExitStack
 from pathlib import Path
 
-from ...base.input_files import open_input
+from ...base.disk.input_files import open_input
 
 
 def is_closed(path: Path) -> bool:

@@ -23,6 +23,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Union
 
+from ...base.disk.files import explain
+from ...base.disk.paths import open_file, open_for_reading, remove_file
 from ...base.errors import (
     Code,
     ContentError,
@@ -33,9 +35,7 @@ from ...base.errors import (
     VaultAuthError,
     VaultError,
 )
-from ...base.files import explain
-from ...base.paths import open_file, open_for_reading, remove_file
-from ...base.programs import find_installed
+from ...base.host.programs import find_installed
 from ...vault_api.client import VaultClient
 from ...vault_api.configuration import Configuration
 from ...vault_api.connection import Connection

@@ -12,8 +12,8 @@ from typing import Any
 
 from ...base.durations import SECONDS
 from ...base.errors import ConfigError
-from ...base.redaction import PRIVATE
-from ...base.secret_values import clean_secrets
+from ...base.hiding.redaction import PRIVATE
+from ...base.hiding.secret_values import clean_secrets
 from ...vault_api.seal import Seal, select_sdk_variables
 from ..snapshot.passport import Passport
 from .aws_profile import resolve_profile

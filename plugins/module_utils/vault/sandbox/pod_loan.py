@@ -18,14 +18,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from ...base.disk.files import new_file
+from ...base.disk.paths import make_directory
 from ...base.errors import NodeStartError
-from ...base.files import new_file
-from ...base.paths import make_directory
 from ...formats import hcl
 from ...net.ports import probe_ports
 from ...vault_api.pods.server import PodServer
 from ...vault_api.seal import Seal, select_sdk_variables
-from ..node.server_seal import AWS_FILES, PATH_OPTIONS, read_audit_config
+from ..node.server.seal import AWS_FILES, PATH_OPTIONS, read_audit_config
 from .aws_profile import resolve_profile
 from .network import parse_address
 from .node_options import NodeOptions

@@ -19,10 +19,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ...base.directories import Directory, open_path
+from ...base.disk.directories import Directory, open_path
+from ...base.disk.files import explain
+from ...base.disk.paths import make_directory, make_temporary_directory, open_file, open_private_directory, remove_tree
 from ...base.errors import BusyError, FileError, RestoredNodeError
-from ...base.files import explain
-from ...base.paths import make_directory, make_temporary_directory, open_file, open_private_directory, remove_tree
 
 DISK_FACTOR = 5
 """Disk space as a multiple of the uncompressed data: the download, the server's copies of it, and its database."""

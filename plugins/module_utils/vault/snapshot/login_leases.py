@@ -17,8 +17,8 @@ from collections.abc import Sequence
 from contextlib import closing
 from pathlib import Path
 
+from ...base.disk.files import explain
 from ...base.errors import FileError, SnapshotError
-from ...base.files import explain
 from ...base.text import escape_line
 from .archive import SnapshotInfo
 from .chosen import DroppedLeases

@@ -15,13 +15,13 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import IO, Any, TypedDict, cast
 
+from ...base.disk.files import damaged_file_error, parse_json, read_json, write_json
+from ...base.disk.paths import remove_file
 from ...base.errors import FileError, ManifestError, NewerFormatError, NewerManifestError, SnapshotMismatchError
-from ...base.files import damaged_file_error, parse_json, read_json, write_json
 from ...base.formats import check_format
-from ...base.paths import remove_file
+from ...base.host.user import user_name
 from ...base.times import parse_timestamp
 from ...base.untrusted import DataError, sanitize
-from ...base.user import user_name
 from ...vault_api.products import OPENBAO, VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file
 

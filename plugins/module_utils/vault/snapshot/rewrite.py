@@ -18,8 +18,8 @@ from functools import partial
 from pathlib import Path
 from typing import IO
 
+from ...base.disk.files import new_file
 from ...base.errors import SnapshotMismatchError
-from ...base.files import new_file
 from ...base.untrusted import DataError, load_json
 from ...formats.protobuf import encode_field, encode_varint, read_varint
 from .archive import META, READ_SIZE, SEALED, STATE, SUMS, SnapshotInfo, SnapshotReader

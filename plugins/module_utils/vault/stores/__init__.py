@@ -12,7 +12,7 @@ from typing import Any, cast
 
 from ...base.durations import Duration
 from ...base.errors import StoreError
-from ...base.secret_values import clean_secrets
+from ...base.hiding.secret_values import clean_secrets
 from .azure_blob import AzureStore
 from .base import TYPES, Store
 from .encrypted import EncryptedStore

@@ -18,9 +18,9 @@ from itertools import islice
 from pathlib import Path
 from typing import IO, Any, ClassVar
 
+from ...base.disk.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
+from ...base.disk.paths import make_directory, remove_empty_directory, remove_file
 from ...base.errors import InvalidResponseError, RefusedError, StoreError
-from ...base.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
-from ...base.paths import make_directory, remove_empty_directory, remove_file
 from ..snapshot.manifest import Manifest, read_manifest
 from ..snapshot.names import is_date_folder, taken_at
 from .base import (

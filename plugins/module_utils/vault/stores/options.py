@@ -20,7 +20,7 @@ from urllib.parse import unquote
 
 from ...base.durations import DAYS, HOURS, WHOLE_DAYS, WHOLE_SECONDS
 from ...base.errors import StoreError
-from ...base.redaction import PRIVATE, is_hidden
+from ...base.hiding.redaction import PRIVATE, is_hidden
 from ...base.text_files import trim_pasted
 from ...base.untrusted import load_json
 from ..snapshot.names import is_snapshot_name

@@ -14,9 +14,9 @@ from datetime import datetime
 from functools import cache, partial
 from typing import Any
 
-from ...base.command_output import hide_in_output
 from ...base.errors import InvalidResponseError, ManifestError, S3Error, S3RefusedError, StoreError
-from ...base.redaction import Redactor
+from ...base.hiding.command_output import hide_in_output
+from ...base.hiding.redaction import Redactor
 from ...base.text import escape_line
 from ...base.times import parse_datetime
 from ...base.untrusted import DataError, estimate_memory, join_chunks, limit_chunks

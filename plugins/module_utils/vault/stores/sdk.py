@@ -15,7 +15,7 @@ from itertools import islice
 from typing import Any, NamedTuple, Optional, TypeVar
 
 from ...base.errors import CustodesError, InvalidResponseError, RefusedError, StoreError
-from ...base.redaction import Redactor
+from ...base.hiding.redaction import Redactor
 from ...net.deadline import finish_in_time
 from ...net.tls import adapt_session, find_system_trust_store, prepare_ca_file
 from .base import StoredSnapshot, describe_object, get_proxy_advice, get_retry_delay

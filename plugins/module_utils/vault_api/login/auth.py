@@ -12,11 +12,11 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Optional
 
+from ...base.disk.files import explain, read_secret
+from ...base.disk.input_files import open_input
 from ...base.errors import VaultApiError, VaultConfigError, VaultError, VaultPermissionError
-from ...base.files import explain, read_secret
-from ...base.input_files import open_input
-from ...base.redaction import Redactor
-from ...base.secret_values import clean_secret, clean_secrets
+from ...base.hiding.redaction import Redactor
+from ...base.hiding.secret_values import clean_secret, clean_secrets
 from ...net.addresses import get_aws_domain
 from ...net.aws_mfa import refuse_mfa_prompt
 from ...net.proxies import ignore_system_proxies
@@ -113,7 +113,7 @@ def _find_aws_credentials(profile: Optional[str]) -> tuple[str, str, Optional[st
     from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
     from botocore.session import Session  # noqa: PLC0415
 
-    from ...base.command_output import hide_in_output  # noqa: PLC0415
+    from ...base.hiding.command_output import hide_in_output  # noqa: PLC0415
 
     ignore_system_proxies()
     try:

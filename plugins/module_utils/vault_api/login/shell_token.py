@@ -13,9 +13,9 @@ from contextlib import suppress
 from functools import cache
 from typing import Optional
 
+from ...base.disk.files import read_regular
 from ...base.errors import VaultConfigError
-from ...base.files import read_regular
-from ...base.secret_values import clean_secret
+from ...base.hiding.secret_values import clean_secret
 from ..environment import read_option
 from ..products import read_variable, variable_names
 

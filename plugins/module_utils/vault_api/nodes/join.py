@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from ...base import activity
+from ...base.disk.files import read_regular
 from ...base.errors import VaultConfigError, VaultError, VaultUnreachableError
-from ...base.files import read_regular
 from ...base.text_files import decode_certificates
 from ...base.untrusted import MAX_BYTES
 from ..client import VaultClient

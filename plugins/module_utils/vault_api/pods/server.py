@@ -15,8 +15,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from ...base.disk.files import new_file
 from ...base.errors import KubectlError
-from ...base.files import new_file
 from ..configuration import Configuration, list_config_paths
 from ..seal import Seal
 from .statefulset import StatefulSet

@@ -14,12 +14,12 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TypedDict, cast
 
-from ...base import service_paths
+from ...base.disk import service_paths
+from ...base.disk.files import damaged_file_error, explain, read_json
+from ...base.disk.owned_files import Content
+from ...base.disk.paths import make_directory
 from ...base.errors import FileError
-from ...base.files import damaged_file_error, explain, read_json
 from ...base.formats import check_format
-from ...base.owned_files import Content
-from ...base.paths import make_directory
 from ...base.untrusted import DataError, check_types
 
 GROUPS = {"a": "vault", "b": "vault_site_b"}

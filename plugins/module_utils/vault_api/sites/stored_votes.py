@@ -14,9 +14,9 @@ from collections.abc import Callable, Container
 from pathlib import Path
 from typing import TypedDict
 
-from ...base.directories import open_directory
+from ...base.disk.directories import open_directory
+from ...base.disk.files import explain
 from ...base.errors import FileError, VaultUnreachableError
-from ...base.files import explain
 from ...base.untrusted import DataError, load_json
 from ...formats.bolt import read_values
 from ...formats.protobuf import Message

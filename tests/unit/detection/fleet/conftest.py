@@ -9,13 +9,13 @@ import json
 import time
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import receipts
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.owned_files import Content, put
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.owned_files import Content, put
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import receipts
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, job
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.accept import accept
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import host as host_side
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.accept import accept
 from unit.detection.proc_tree import Tree as ProcTree
 from unit.detection.tree import Tree
 

@@ -9,8 +9,8 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, DetectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import accepted
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import acceptance
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import accepted
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import image, job
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import image
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 import os
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import exporter
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DetectionError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import exporter
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import fitness, installation
 from unit.detection.tree import Tree

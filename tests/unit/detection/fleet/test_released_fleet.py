@@ -10,7 +10,7 @@ import json
 from datetime import UTC, datetime
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import receipts
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import receipts
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import installation, rollout
 from unit.detection.fleet.test_view import assess

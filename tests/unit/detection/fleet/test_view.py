@@ -9,9 +9,10 @@ import json
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import receipts
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, job, packages, sweep
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import receipts
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, job, sweep
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, report, view
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
 from lab.reports import as_text

@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_regular
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import certificates
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import MAX_FILE_BYTES
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes.inventory import MAX_FILE_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
     accounts,

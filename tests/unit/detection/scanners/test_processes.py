@@ -20,7 +20,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import allowlist
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, Scan
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs import Proc
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.procfs import Proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import processes
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.processes import Options
 from lab.processes import wait_for

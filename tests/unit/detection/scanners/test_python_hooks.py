@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import added_places, baseline
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import added_places, baseline
 from unit.detection.tree import Tree
 
 SITE = "/usr/lib/python3/dist-packages"

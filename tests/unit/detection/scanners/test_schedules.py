@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     units,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.units import TIMER, UNIT
-from unit.detection.test_inventory import refuse
+from unit.detection.changes.test_inventory import refuse
 from unit.detection.tree import Tree
 
 

@@ -25,11 +25,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.raft import read_voters
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import describe_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_units import SNAPSHOT_USER
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.backup_agent import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.status import (
     find_archiver_problem,
     find_timer_problem,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.units import SNAPSHOT_USER
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.agent_results import collect_hosts
 from unit.vault.assessment.test_assessment import CLUSTER, DENIED, MANIFEST, NEED_SNAPSHOTS, NOW, STORE, snapshot, store
 

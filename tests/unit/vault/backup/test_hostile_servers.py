@@ -14,13 +14,13 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import redaction
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_json, write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     DrillError,
     FileError,
     SnapshotError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json, write_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding import redaction
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import TransitSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import take
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import file_name

@@ -10,13 +10,13 @@ from types import SimpleNamespace
 from unittest import mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     ContentError,
     RecoveryError,
     StoreError,
     VaultApiError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog import diff, roll_forward
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST, Request

@@ -10,8 +10,8 @@ from types import SimpleNamespace
 from unittest import mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import MixedClustersError, SnapshotError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import format_exact_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.log_status import find_opened_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.take import Upload

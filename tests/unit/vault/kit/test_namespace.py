@@ -20,10 +20,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import moves, saved_namespace
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import moves
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.storage import (
+    Attachments,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit import saved_namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import record, release
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods import takeover as pod_takeover
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.storage import Attachments
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import (
     Context,

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.sta
     advise_after_takeover,
     check_staleness,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import moves
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import moves
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import read_stores
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import read_edition, read_former_records
 from unit.closed_port import CLOSED

@@ -10,7 +10,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs import backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import PAUSES, Source
 

@@ -10,14 +10,15 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import programs
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.paths import set_up_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.paths import set_up_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import programs
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment.snapshot_service import (
     SnapshotService,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import seal_check, server_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import seal_check
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.packages import install_bubblewrap
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import config as server_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import find_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.configuration import Configuration
 from tools.checkout import ROOT

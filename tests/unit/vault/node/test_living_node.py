@@ -10,7 +10,7 @@ import os
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import living_node
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import ServerProcess
 
 STORAGE = '# node_id = "old"\nbackend raft { retry_join {} path = "ROOT/data" node_id = "a" }\n'
 TRANSIT = 'seal "transit" { token = "s3cret" }\n'

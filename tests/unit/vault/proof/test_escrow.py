@@ -14,12 +14,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     EscrowError,
     FileError,
     SnapshotError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import escrow, escrow_migration
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow import (
     check_isolation,

@@ -9,8 +9,8 @@ import json
 from unittest import mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.public_config import make_public
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.public_config import make_public
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import access
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.local_config import LocalConfig
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.startup import Startup

@@ -33,10 +33,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
     make_trial,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.deployment import first_runs
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import agent_units
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent import units as agent_units
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.local_server import run_program
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import proof
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.manifest import Origin, write_manifest

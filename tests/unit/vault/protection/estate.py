@@ -20,15 +20,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.notify import
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import EMPTY
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import write_kit
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_jobs import ADDED_STORES, SECRET_ID
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import ADDED_STORES, SECRET_ID
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import (
     access,
     observation,
     preparation,
-    store_choice,
     takeover,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import host as inspection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import store_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.former_hosts import Cleanup
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts import agent, restore_test
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.jobs import (

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import objective
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import log_archive
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import log_archive
 from unit.vault.protection.estate import CA, Estate
 
 HERE = Path(__file__).parent

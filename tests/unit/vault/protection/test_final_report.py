@@ -10,7 +10,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.action import _vault_protection_summary as action
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Level
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proof import Verdict
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.proof import Verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.work import ControllerPlan
 from lab.reports import as_words
 from unit.vault.assessment.test_assessment import assess

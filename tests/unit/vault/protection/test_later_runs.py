@@ -14,7 +14,7 @@ from copy import deepcopy
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Kept
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import kit_options
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.for_kit import kit_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.pods.manifest import get_volumes
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import (
     HostSettings,

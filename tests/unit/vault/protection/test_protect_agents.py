@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import json
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_jobs import ADDED_STORES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.jobs import ADDED_STORES
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.storage import (
+    Attachments,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.agent import ProtectedAgent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.nodes import Host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.run import Run
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.storage import Attachments
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
 from lab.pki import Authority
 

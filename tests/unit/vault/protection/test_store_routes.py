@@ -9,18 +9,14 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import format_for_diff
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.escrows import Fit, locate_escrow
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import EMPTY
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import (
-    buckets,
-    host,
-    observation,
-    storage,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import host, observation
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations import buckets, storage
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import Interview
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_store

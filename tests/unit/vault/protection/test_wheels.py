@@ -12,7 +12,7 @@ import zipfile
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.declaration import Basis
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent_environment import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import (
     describe_python,
     install_wheels,
 )

@@ -4,7 +4,7 @@
 """Start the procedure of a recovery for the tests of single steps."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import journal, opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings

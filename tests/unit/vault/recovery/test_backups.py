@@ -7,7 +7,7 @@ import json
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import backup_agent
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent import status as backup_agent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import backup_steps, lock_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import result_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import RestoreRun

@@ -14,9 +14,9 @@ from typing import Any
 from xml.etree import ElementTree
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import read_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.page import MAX_LENGTH, printable
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock as lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.frame import MAX_LENGTH, printable
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import custom_playbook as process
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import (
     JOURNAL_FILE,

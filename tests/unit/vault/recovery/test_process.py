@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.custom_playbook import Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import JOURNAL_FILE
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import RunResult

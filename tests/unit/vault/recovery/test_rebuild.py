@@ -11,7 +11,7 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.large_files import identify
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.large_files import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.takeover import choose_keys
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening

@@ -20,11 +20,11 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, NewerFormatError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import job as lost_window
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import blank_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import lock as node_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.new_host import blank_host
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.custom_playbook import Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotMismatchError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import (
     list_other_safety_snapshots,

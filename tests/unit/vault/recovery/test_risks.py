@@ -23,19 +23,20 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultConfigError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import checks, server_process
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import checks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import checks as node_checks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.checks import (
     check_plugin,
     creatable_directories,
     create_directory,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_config import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import process as server_process
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.config import (
     ServerConfig,
     read_configuration,
     summarize,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.process import ServerProcess
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.failure_steps import fail
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.diagnosis import (

@@ -15,7 +15,7 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import KubectlError, ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection import sandbox_jobs
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving import sandbox_jobs
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox import pod_loan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.pod_loan import Loan, copy_programs

@@ -15,13 +15,13 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     FileError,
     NewerFormatError,
     SnapshotError,
     SnapshotMismatchError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.files import write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.description import describe
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import summarize_stores

@@ -15,7 +15,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Backups, Snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.locks import observe_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.buckets import check_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.destinations.buckets import (
+    check_lock,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.sdk import Properties
 

@@ -17,16 +17,16 @@ from ....services.needs import check_credential_support
 from ....settings.declaration import Basis, Options
 from ....vault_api.own_objects import AUTH_MOUNT, RECOVERY, SNAPSHOT, get_policy_name, get_role_path
 from ...backup.objective import derive_plan, explain_refusal
-from ...node.agent_jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID, SPARE_SECRET_ID
+from ...node.agent.jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID, SPARE_SECRET_ID
 from ...stores.credentials import CREDENTIALS
 from ...stores.spec import StoreSpec
-from .. import storage
 from ..access import Login
+from ..destinations import storage
+from ..destinations.storage import Attachments
 from ..host import find_log_obstacle
 from ..merge import merge
 from ..nodes import Host
 from ..settings import HostSettings, get_default_directory, keeps_default_directory
-from ..storage import Attachments
 from .installed import InstalledAgent
 
 _OWN_ACCESS = [f"vault_snapshot_{name}" for name in ("admin", "policy", "approle", "approle_mount")]

@@ -12,7 +12,7 @@ from functools import cached_property
 from ....settings.declaration import Basis, Kept, Options, Settings
 from ....vault_api.own_objects import AUTH_MOUNT, CANARY, RECOVERY, get_role_path
 from ...backup.objective import Deployed, Objective
-from ...node.agent_jobs import SECRET_ID
+from ...node.agent.jobs import SECRET_ID
 from ...stores.spec import StoreSpec, read_stores
 from ..host import UNIT_OPTIONS, Facts
 from ..merge import Installed

@@ -13,8 +13,8 @@ from urllib.parse import urlsplit
 from ....services.service_files import find_paths
 from ....settings.declaration import Options
 from ....vault_api.login.snapshot_access import Access
-from ...node.agent_jobs import SECRET_ID, RestoreTestJob, SnapshotJob
-from ...node.agent_units import RestoreTestUnits, SnapshotUnits
+from ...node.agent.jobs import SECRET_ID, RestoreTestJob, SnapshotJob
+from ...node.agent.units import RestoreTestUnits, SnapshotUnits
 from ..host import Facts
 from ..settings import STATE_DIRECTORY, RestoreTestSettings
 from .agent import HostAgent

@@ -16,16 +16,16 @@ from ....vault_api.seal import METADATA_SERVICE
 from ....vault_api.sites.record import SiteRecord
 from ...stores.spec import StoreSpec
 from .. import access
+from ..destinations.storage import HEARTBEAT_URL, Attachments
 from ..nodes import Host
 from ..observation import Cluster
 from ..own_connection import find_client_certificate, without_client_certificate
-from ..placement import Place, find_refusal, find_tester_obstacle
 from ..plan import Plan, ShareUse, takes_snapshot
+from ..proving.placement import Place, find_refusal, find_tester_obstacle
 from ..questions import Interview
 from ..run import Run
 from ..second_site import describe_server, has_bucket
 from ..settings import RestoreTestSettings
-from ..storage import HEARTBEAT_URL, Attachments
 from ..work import HostPlan, HostProof
 from .agent import ProtectedAgent, complete
 from .restore_test import POD_PROGRAM, SECRET_PREFIX, RestoreTest, add_access

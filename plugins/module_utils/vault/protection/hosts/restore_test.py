@@ -13,10 +13,10 @@ from ....base.errors import ConfigError
 from ....settings.declaration import Basis, Options, Variables
 from ....vault_api.own_objects import AUTH_MOUNT, CANARY
 from ...stores.spec import StoreSpec, read_stores
-from .. import storage
 from ..access import Login
+from ..destinations import storage
+from ..destinations.storage import Attachments
 from ..settings import RestoreTestSettings
-from ..storage import Attachments
 
 POD_PROGRAM = "/var/lib/custodes/restore-test/pod-server"
 """The copy of a pod's program on a host of the restore test."""

@@ -11,8 +11,8 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 
-from ....base.command_output import hide_in_output
 from ....base.errors import KubectlError, ProtectionError
+from ....base.hiding.command_output import hide_in_output
 from ....base.text import escape_line
 from ....net.kubectl import Kubectl
 from ....net.kubectl_objects import apply_objects, list_objects, send_objects

@@ -14,17 +14,17 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ....base.errors import ConfigError, ProtectionError
-from ....base.redaction import find_inline_secrets
+from ....base.hiding.redaction import find_inline_secrets
 from ....report.model import Fix
 from ....settings.declaration import Basis, Options, Variables
 from ....vault_api.connection import Connection
 from ....vault_api.own_objects import RECOVERY, get_role_path
 from ...backup.objective import Deployed, derive_plan
-from ...node.agent_jobs import SECRET_ID
+from ...node.agent.jobs import SECRET_ID
 from ...stores.spec import StoreSpec
 from ..access import Login
+from ..destinations.storage import Attachments
 from ..settings import PodSettings
-from ..storage import Attachments
 from .manifest import CREDENTIALS_DIRECTORY, LABELS, NAME, build_config
 
 MANIFEST = "vault-cronjob.yml"

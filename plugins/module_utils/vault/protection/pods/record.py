@@ -13,8 +13,8 @@ from ....net.kubectl import Kubectl
 from ....settings.declaration import Options
 from ...kit.namespace import SavedNamespace
 from ...kit.servers import SavedServers
-from .. import saved_servers
-from ..moves import NO_RECORD
+from ..destinations.moves import NO_RECORD
+from ..for_kit import saved_servers
 from . import job
 
 

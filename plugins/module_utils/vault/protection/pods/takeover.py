@@ -19,9 +19,9 @@ from ...backup import restore_note
 from ...kit.content import read_certificates
 from ...kit.namespace import SECRET, SavedNamespace
 from ...stores.spec import read_stores
-from ..saved_agent import KIT_KEY
-from ..saved_namespace import drop_key, withhold_key
-from ..storage import name_secret
+from ..destinations.storage import name_secret
+from ..for_kit.saved_agent import KIT_KEY
+from ..for_kit.saved_namespace import drop_key, withhold_key
 from . import job
 from .manifest import CONFIG_FILE, get_volumes, name_revision
 from .target import open_kubectl

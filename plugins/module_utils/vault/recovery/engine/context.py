@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import Any, NamedTuple, TypeVar, cast
 
 from ....base.errors import VaultConfigError, VaultError
-from ....base.redaction import Redactor, list_values, mask_values
-from ....base.secret_patterns import STORE_SECRETS
-from ....base.secret_values import clean_secret
+from ....base.hiding.redaction import Redactor, list_values, mask_values
+from ....base.hiding.secret_patterns import STORE_SECRETS
+from ....base.hiding.secret_values import clean_secret
 from ....base.text import escape_message, escape_result
 from ....report.terminal import Line
 from ....vault_api.client import VaultClient

@@ -24,7 +24,7 @@ from ....vault_api.client import VaultClient
 from ....vault_api.connection import Connection
 from ....vault_api.nodes.health import read_health
 from ....vault_api.route import Route
-from ...node.listeners import is_loopback
+from ...node.server.listeners import is_loopback
 from .context import make_connection
 from .journal import Journal
 from .operations import get_host

@@ -13,10 +13,10 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
+from ....base.disk.files import explain, write_json
+from ....base.disk.paths import remove_file, rename
 from ....base.errors import FileError
-from ....base.files import explain, write_json
-from ....base.paths import remove_file, rename
-from ....base.playbook_lock import is_alive
+from ....base.playbooks.playbook_lock import is_alive
 from .facts import State
 from .journal_formats import JOURNAL_FORMAT, read_journal
 from .run import Run

@@ -14,7 +14,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from ....base.files import damaged_file_error, read_own_json
+from ....base.disk.files import damaged_file_error, read_own_json
 from ....base.formats import check_format
 
 JOURNAL_FORMAT = 2

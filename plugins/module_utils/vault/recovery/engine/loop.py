@@ -14,8 +14,8 @@ from collections.abc import Mapping, Sequence
 from itertools import takewhile
 from typing import Any
 
+from ....base.disk.files import explain
 from ....base.errors import CustodesError, FileError, RecoveryError
-from ....base.files import explain
 from .context import Context
 from .run import Operation, Request
 from .step import BaseStep, Interview, OnHosts, Procedure

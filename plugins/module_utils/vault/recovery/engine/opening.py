@@ -13,9 +13,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ....base import playbook_lock, runner
+from ....base.disk.service_paths import make_work_directory
 from ....base.errors import RecoveryError
-from ....base.service_paths import make_work_directory
+from ....base.playbooks import playbook_lock, runner
 from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.pods.statefulset import open_statefulset
 from ....vault_api.route import Route

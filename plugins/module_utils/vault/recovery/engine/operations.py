@@ -11,7 +11,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from ....base.files import read_regular
+from ....base.disk.files import read_regular
 from ....base.text_files import decode_certificates
 from ....base.untrusted import MAX_BYTES
 from .context import Context

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from ....base.errors import RecoveryError
-from ....base.redaction import hide_url
+from ....base.hiding.redaction import hide_url
 from ....net.addresses import has_credentials, normalize_address
 from ....vault_api.login.key_shares import describe_invalid, drop_repeated, find_key_shares
 from ...backup.schedule import DEFAULT_RPO

@@ -12,7 +12,7 @@ import time
 from collections.abc import Mapping
 from contextlib import suppress
 
-from ....base.redaction import Redactor
+from ....base.hiding.redaction import Redactor
 from ....base.text import shorten_output
 from ....vault_api.server_log import hide_credentials
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 import shlex
 from typing import Any
 
+from ....base.disk.paths import make_directory
 from ....base.errors import RecoveryError
-from ....base.paths import make_directory
 from ....report.model import Fact
 from ....vault_api.nodes.health import read_autopilot
 from ....vault_api.products import OPENBAO, VAULT

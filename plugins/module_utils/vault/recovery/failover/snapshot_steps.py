@@ -11,9 +11,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, cast
 
+from ....base.disk.files import write_json
+from ....base.disk.paths import remove_file
 from ....base.errors import CustodesError, RecoveryError, SnapshotError
-from ....base.files import write_json
-from ....base.paths import remove_file
 from ...backup.download import take_snapshot
 from ...catalog.description import describe as describe_snapshot
 from ...catalog.request import Kind

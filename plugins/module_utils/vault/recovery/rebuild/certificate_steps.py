@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from ....base.files import new_file
+from ....base.disk.files import new_file
 from ....pki.node_certificates import list_shared_names, read_key_type, read_system_bundle
 from ....pki.node_names import is_address, split_certificates
 from ....pki.own_pki import Refusal, sign_node

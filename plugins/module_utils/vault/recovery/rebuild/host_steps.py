@@ -5,10 +5,10 @@
 
 from __future__ import annotations
 
+from ....base.disk.paths import remove_file
 from ....base.errors import RecoveryError, VaultError
-from ....base.paths import remove_file
 from ....vault_api.nodes.cluster import wait_for
-from ...node.saved_server import select
+from ...node.server.saved import select
 from ...stores.spec import read_stores
 from ..common import lock_steps
 from ..engine.context import Context

@@ -13,8 +13,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ....base.command_output import hide_in_output
 from ....base.errors import KubectlError, RecoveryError, VaultError
+from ....base.hiding.command_output import hide_in_output
 from ....net import helm
 from ....net.kubectl import Kubectl
 from ....net.kubernetes_objects import get_field, get_phase

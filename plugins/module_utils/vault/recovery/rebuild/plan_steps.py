@@ -12,10 +12,10 @@ from ....base.errors import RecoveryError, StoreError
 from ....report.model import Fact
 from ....vault_api.route import open_socket
 from ...backup.server_files import download
-from ...node.blank_host import NEW_STATES
 from ...node.check_results import FAILED
+from ...node.new_host.blank_host import NEW_STATES
 from ...node.origin_query import query_nodes
-from ...node.saved_server import Entry, select
+from ...node.server.saved import Entry, select
 from ...snapshot.passport import get_passport
 from ..common import one_plan
 from ..common.prompts import lacks_key_shares

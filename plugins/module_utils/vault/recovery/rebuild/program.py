@@ -9,11 +9,11 @@ import os
 from collections.abc import Collection
 from copy import deepcopy
 
+from ....base.disk.files import explain
 from ....base.errors import RecoveryError
-from ....base.files import explain
 from ....vault_api.products import parse_version
-from ...node.large_files import identify
-from ...node.saved_server import Entry, SavedServer, get_program_entry, select
+from ...node.server.large_files import identify
+from ...node.server.saved import Entry, SavedServer, get_program_entry, select
 from ...streams import open_large
 from .rewrite import HostPlan
 

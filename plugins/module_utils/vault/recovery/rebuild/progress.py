@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from typing import Any, TypedDict
 
 from ....pki.own_pki import OwnPki
-from ...node.blank_host import Survey
-from ...node.saved_server import SavedServer
+from ...node.new_host.blank_host import Survey
+from ...node.server.saved import SavedServer
 from ..engine.stored import Stored
 from .rewrite import HostPlan
 

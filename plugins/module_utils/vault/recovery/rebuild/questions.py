@@ -9,10 +9,10 @@ import base64
 import os
 from collections.abc import Iterable, Mapping
 
+from ....base.disk.files import MAX_SECRET_BYTES, explain, read_regular
 from ....base.errors import RecoveryError
-from ....base.files import MAX_SECRET_BYTES, explain, read_regular
 from ....pki.own_pki import list_sign_paths
-from ...node.saved_server import Need
+from ...node.server.saved import Need
 from ...snapshot.passport import get_passport
 from ..engine.context import Context
 from ..engine.run import Question

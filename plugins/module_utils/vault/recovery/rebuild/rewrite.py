@@ -14,9 +14,9 @@ from typing import NamedTuple, TypedDict
 
 from ....formats import hcl
 from ....vault_api.products import OPENBAO, variable_names
-from ...node import server_texts
-from ...node.listeners import choose_api_listener, is_loopback, list_tcp_listeners
-from ...node.saved_server import PLACEHOLDER, Kind, SavedServer, select
+from ...node.server import texts as server_texts
+from ...node.server.listeners import choose_api_listener, is_loopback, list_tcp_listeners
+from ...node.server.saved import PLACEHOLDER, Kind, SavedServer, select
 from .rewrite_boot import add_boot_rules
 from .rewrite_config import WILDCARDS, Identity, is_omitted, read_config, rewrite_config
 from .rewrite_todo import iter_todo

@@ -9,8 +9,9 @@ import json
 import posixpath
 import re
 
-from ...node import server_credentials, server_texts
-from ...node.saved_server import Entry, SavedServer, is_within, make_root_entry, select
+from ...node.server import credentials as server_credentials
+from ...node.server import texts as server_texts
+from ...node.server.saved import Entry, SavedServer, is_within, make_root_entry, select
 
 _RULES = "/etc/tmpfiles.d"
 _SHARED = ("/run/lock", "/dev/shm", "/tmp")  # noqa: S108 - these paths are only compared

@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 from ....formats import hcl
 from ....vault_api.configuration import Configuration
-from ...node.listeners import Listener, is_loopback, list_tcp_listeners
-from ...node.saved_server import SavedServer, select
-from ...node.server_texts import CLUSTER_STANZAS, format_config, is_seal_stanza
+from ...node.server.listeners import Listener, is_loopback, list_tcp_listeners
+from ...node.server.saved import SavedServer, select
+from ...node.server.texts import CLUSTER_STANZAS, format_config, is_seal_stanza
 
 _ADDRESSES = ("api_addr", "cluster_addr", "redirect_addr", "advertise_addr")
 _MEMBERSHIP = (*_ADDRESSES, "node_id", "retry_join", "retry_join_as_non_voter", "non_voter")

@@ -12,8 +12,8 @@ from collections.abc import Collection, Mapping
 from ....base.errors import RecoveryError
 from ....formats import hcl
 from ....formats.hcl_tokens import Scalar
-from ...node import server_texts
-from ...node.saved_server import PLACEHOLDER, Entry, Installation, describe_footprint
+from ...node.server import texts as server_texts
+from ...node.server.saved import PLACEHOLDER, Entry, Installation, describe_footprint
 from .rewrite import HostPlan, redirect, rewrite_variables
 
 _BINARY = "base64:"

@@ -9,9 +9,9 @@ import re
 from collections.abc import Iterator, Mapping
 
 from ....vault_api.products import read_variable
-from ...node import server_texts
-from ...node.listeners import is_loopback
-from ...node.saved_server import SavedServer
+from ...node.server import texts as server_texts
+from ...node.server.listeners import is_loopback
+from ...node.server.saved import SavedServer
 from .rewrite_config import read_config
 
 

@@ -9,9 +9,9 @@ import posixpath
 import re
 from collections.abc import Sequence
 
-from ...node import server_texts
-from ...node.saved_server import SavedServer, select
-from ...node.server_paths import is_on_every_host
+from ...node.server import texts as server_texts
+from ...node.server.paths import is_on_every_host
+from ...node.server.saved import SavedServer, select
 
 _PATH_TEST = re.compile(r"(?:Condition|Assert)((?:Path|File|Directory)\w+)")
 _MET_BY_AN_ENTRY = ("PathExists", "PathIsDirectory", "PathIsReadWrite", "FileNotEmpty", "FileIsExecutable")

@@ -17,10 +17,10 @@ from ....pki.chain import matches_host
 from ....pki.node_certificates import read_leaf
 from ....pki.node_names import is_address
 from ....vault_api.route import Route
-from ...node.blank_host import BUILDABLE_STATES, HostState
-from ...node.listeners import is_loopback
+from ...node.new_host.blank_host import BUILDABLE_STATES, HostState
 from ...node.origin_query import query_nodes
-from ...node.saved_server import SavedServer, describe_footprint
+from ...node.server.listeners import is_loopback
+from ...node.server.saved import SavedServer, describe_footprint
 from ..engine.journal import Journal
 from ..engine.operations import get_host, list_problems
 from ..engine.run import Operation

@@ -12,7 +12,7 @@ from ....base.errors import RecoveryError
 from ....pki.own_pki import check_permission
 from ....report.model import Fact
 from ....vault_api.products import parse_version
-from ...node.saved_server import SavedServer, select
+from ...node.server.saved import SavedServer, select
 from ..common import one_plan
 from ..engine.context import Context
 from ..engine.operations import list_problems, on_hosts, on_nodes, read_ca

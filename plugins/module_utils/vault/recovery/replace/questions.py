@@ -10,7 +10,7 @@ import os
 from ....base.errors import RecoveryError
 from ....pki.own_pki import list_sign_paths
 from ....vault_api.login.auth import find_token
-from ...node.blank_host import HostState
+from ...node.new_host.blank_host import HostState
 from ..engine.context import Context
 from ..engine.run import Question
 from ..rebuild import questions

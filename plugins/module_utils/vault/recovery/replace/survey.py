@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ....base.errors import RecoveryError
-from ...node.blank_host import NEW_STATES, HostState, Survey
+from ...node.new_host.blank_host import NEW_STATES, HostState, Survey
 from ..engine import discovery
 from ..engine.loop import Answers
 from ..engine.operations import get_host, list_problems

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
 
+from ....base.host.user import user_name
 from ....base.renamed import STEP_DETAILS, with_earlier_keys
-from ....base.user import user_name
 from ....vault_api.products import VAULT, name_product
 from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.manifest import known_product

@@ -11,9 +11,10 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from ....base import playbook_lock, textfile
+from ....base.disk.files import new_file, write_json
 from ....base.errors import FileError, RecoveryError
-from ....base.files import new_file, write_json
+from ....base.host import textfile
+from ....base.playbooks import playbook_lock
 from ..engine.journal import Journal
 from .builder import RunResult, build_record
 from .diagnosis import explain_failure

@@ -13,10 +13,10 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from ....base import charts
-from ....base.charts import Bar, duration
-from ....base.page import Page, svg_markup
 from ....base.times import format_time, to_unix_time
+from ....report import charts
+from ....report.charts import Bar, duration
+from ....report.frame import Page, svg_markup
 from ...snapshot.manifest import Manifest
 from .record import RECOVERED, REDUNDANCY_STEP, CanaryRead, RecoveryRecord, Step
 from .summary import (

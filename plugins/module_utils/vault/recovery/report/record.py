@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any, TypedDict, cast
 
-from ....base.files import damaged_file_error, read_json
+from ....base.disk.files import damaged_file_error, read_json
 from ....base.formats import check_format
 from ....base.untrusted import DataError, check_types
 from ...snapshot.chosen import DroppedLeases, PassedOver, Replay, RestoreTest

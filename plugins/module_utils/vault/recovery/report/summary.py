@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
-from ....base import textfile
+from ....base.host import textfile
 from ....base.renamed import STEP_DETAILS
 from ....base.text import escape_line, escape_markdown, markdown_row
 from ...catalog import passed_over

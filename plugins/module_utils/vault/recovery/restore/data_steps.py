@@ -12,8 +12,8 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 
+from ....base.disk.files import check_unused, read_json, reserved_json
 from ....base.errors import Code, CustodesError, RecoveryError, VaultApiError, VaultError, VaultPermissionError
-from ....base.files import check_unused, read_json, reserved_json
 from ....vault_api.client import VaultClient
 from ....vault_api.login import generate_root
 from ....vault_api.nodes import operator

@@ -14,8 +14,8 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ....base.disk.files import write_json
 from ....base.errors import FileError, RecoveryError, SnapshotError
-from ....base.files import write_json
 from ....report.model import Fact
 from ....vault_api.nodes.cluster import read_cluster
 from ...catalog.choice import Reason, add_replay, fall_back

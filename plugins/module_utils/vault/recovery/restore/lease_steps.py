@@ -8,9 +8,9 @@ from __future__ import annotations
 from datetime import datetime, timezone
 from pathlib import Path
 
+from ....base.disk.files import write_json
+from ....base.disk.paths import discard_tree, make_temporary_directory
 from ....base.errors import RecoveryError, SnapshotError
-from ....base.files import write_json
-from ....base.paths import discard_tree, make_temporary_directory
 from ....report.model import Fact
 from ...catalog.fetch import fetch
 from ...catalog.request import Kind, Request

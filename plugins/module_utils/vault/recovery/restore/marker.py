@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
+from ....base.disk.files import read_own_json, write_json
 from ....base.errors import Code, FileError, RecoveryError, VaultApiError, VaultError
-from ....base.files import read_own_json, write_json
 from ....base.formats import check_format
 from ....base.untrusted import DataError, check_types
 from ....vault_api.client import VaultClient

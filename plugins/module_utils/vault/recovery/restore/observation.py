@@ -13,9 +13,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
+from ....base.disk.files import explain, read_json, read_regular
+from ....base.disk.paths import rename
 from ....base.errors import Code, FileError, RecoveryError, VaultError
-from ....base.files import explain, read_json, read_regular
-from ....base.paths import rename
 from ....base.text import escape_line
 from ....base.untrusted import MAX_BYTES
 from ....vault_api.client import VaultClient

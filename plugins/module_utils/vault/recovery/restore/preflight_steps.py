@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, cast
 
 from ....base.errors import CustodesError, RecoveryError, SnapshotError
-from ....base.redaction import hide_url
+from ....base.hiding.redaction import hide_url
 from ....base.times import format_utc
 from ....report.model import Fact
 from ....vault_api.login import generate_root

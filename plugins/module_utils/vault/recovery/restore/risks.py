@@ -19,7 +19,7 @@ from ....vault_api.login.key_shares import describe_invalid
 from ....vault_api.mounts.dead import format_mounts, predict_dead
 from ....vault_api.products import detect_product
 from ...node.checks import is_official
-from ...node.server_config import has_key
+from ...node.server.config import has_key
 from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.key_check import shares_match
 from ...snapshot.manifest import known_dependencies

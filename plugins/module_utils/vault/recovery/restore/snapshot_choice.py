@@ -11,10 +11,10 @@ from dataclasses import replace
 from datetime import datetime, timezone
 from pathlib import Path
 
+from ....base.disk.files import explain
+from ....base.disk.paths import make_directory
 from ....base.errors import ConfigError, FileError, RecoveryError
-from ....base.files import explain
-from ....base.module_options import empty_options
-from ....base.paths import make_directory
+from ....base.playbooks.module_options import empty_options
 from ....vault_api.nodes.cluster import read_cluster
 from ...catalog import passed_over
 from ...catalog.choice import BY_REQUEST, NEEDS_DECISION, Reason, State

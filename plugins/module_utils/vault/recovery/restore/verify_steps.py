@@ -8,8 +8,8 @@ from __future__ import annotations
 import time
 from contextlib import suppress
 
+from ....base.disk.files import read_json
 from ....base.errors import RecoveryError, VaultAuthError, VaultError, VaultMissedRestoreError, VaultUnreachableError
-from ....base.files import read_json
 from ....vault_api.mounts.canaries import Reads
 from ....vault_api.nodes.cluster import read_cluster, wait_for
 from ....vault_api.nodes.join import HalfJoinedError

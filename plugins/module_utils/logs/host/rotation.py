@@ -1,0 +1,391 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Keep Fluent Bit from shipping a line twice because two names lead to it.
+
+Fluent Bit 5.1.1 forgets its position in a file `rotate_wait` seconds after the file was renamed. If a path matches the
+new name, or a copy, Fluent Bit ships the file again. The `files` inputs therefore exclude the names that logrotate
+produces. A wrong exclusion loses lines, whereas a missing one only duplicates them, so every doubt leads to a warning.
+
+Fluent Bit expands `path` with glob(3), where * stops at a slash. It matches `exclude_path` with fnmatch(3), where *
+does not.
+"""
+
+from __future__ import annotations
+
+import glob
+import os
+import re
+import shlex
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from fnmatch import fnmatchcase
+from itertools import combinations, product
+from typing import Any, NamedTuple, Optional
+
+from ...base.disk import service_paths
+from ...base.errors import FileError
+from ..config import file_patterns, inputs
+from . import logrotate
+
+SCRIPT = "custodes-rotated.sh"
+MAX_EXCLUSIONS = 400
+"""Limit for one input. Fluent Bit compares every file with every exclusion once a second."""
+MAX_LINKS = 500
+"""Limit for one input and one start. Any user who can write to a log directory can create files with rotated names."""
+
+_TOKEN = re.compile(r"\[!?\]?[^\]]*\]|.", re.DOTALL)
+_MAGIC = re.compile(r"[*?\[]")
+_SAFE = re.compile(r"[\w ./@+=:~*?!\[\]-]{1,1000}(?<! )")
+"""Patterns that mean the same in both configuration formats. A comma or ${NAME} would not."""
+_STAMP = re.compile(r"[-._][0-9][-._0-9]*(?=(\.[A-Za-z]+)?$)")
+_TAIL = re.compile(r"(?m)^ +path:? +'?(.*?)'?\n +exclude_path.*\n(?:.*\n){1,2} +db:? +'?(.*)\.db'?$")
+"""The path and the state path of a tail input, in both configuration formats."""
+
+# See render_script(). Fluent Bit writes its database after each read, and when it stops.
+_SCRIPT = """\
+# Fluent Bit excludes rotated files. This script links the files that were rotated while Fluent Bit was down, so that it
+# reads their last lines. Run it without an argument before the start, and with the process ID after the start.
+IFS=,
+pid=$1
+seconds=20
+
+matches() {
+    set -f
+    set -- $1
+    set +f
+    for pattern; do
+        case $file in $pattern) return 0 ;; esac
+    done
+    return 1
+}
+
+# Arguments: the database, the prefix of the links, the paths, the rotated names, the other exclusions, the
+# number of links to create at most.
+catch_up() {
+    if [ -n "$pid" ]; then
+        for link in "$2"*; do
+            # Remove a link once Fluent Bit has opened its file. A link that remains is read after the next start.
+            while [ -e "$link" ] && [ -z "$(find -L "/proc/$pid/fd" -maxdepth 1 -samefile "$link" 2>/dev/null)" ]; do
+                [ -d "/proc/$pid" ] && [ $((seconds -= 1)) -ge 0 ] || exit 0
+                sleep 1
+            done
+            rm -f "$link"
+        done
+        return
+    fi
+    stamp=$1
+    [ -e "$stamp" ] || return 0
+    if [ -s "$1-wal" ]; then stamp=$1-wal; fi
+    # Fluent Bit stops reading some seconds before it closes the database.
+    since=$(($(stat -c %Y "$stamp") - 60))
+    left=$6
+    for file in $3; do
+        if [ -s "$file" ] && matches "$4" && ! matches "$5"; then
+            inode=$(find "$file" -maxdepth 0 -type f -cnewer "$stamp" -newermt "@$since" -printf %i 2>/dev/null)
+            [ -n "$inode" ] || continue
+            if [ $((left -= 1)) -lt 0 ]; then
+                echo "More than $6 files in $3 were rotated. Fluent Bit reads only the first $6." >&2
+                return
+            fi
+            ln -sfn "$file" "$2$inode.${file##*/}"
+        fi
+    done
+}
+
+"""
+
+
+class _Path(NamedTuple):
+    """One path of an input. `real` starts with `real_directory`, which is `directory` with its links resolved."""
+
+    directory: str
+    real_directory: str
+    real: str
+    excluded: Sequence[str]
+
+    def spell(self, real: str) -> str:
+        """Return a real path as Fluent Bit sees it."""
+        return self.directory + real.removeprefix(self.real_directory)
+
+    def reads(self, real: str) -> bool:
+        """Return whether Fluent Bit reads this file, or every file that this pattern matches."""
+        is_excluded = any(overlap(self.spell(real), pattern) for pattern in self.excluded)
+        return _matches_glob(real, self.real) and not is_excluded
+
+
+def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[dict[str, Any], list[str]]:
+    """Return the options with `rotated`, a list of patterns, in each `files` input, and warnings about duplicates.
+
+    Args:
+        options: as for fluent_bit.build_sections().
+        root: the directory that is used as "/". None if the files are on other hosts.
+    """
+    specs = [dict(spec) for spec in options["inputs"]]
+    paths = {
+        number: _resolve_paths(spec, root) for number, spec in enumerate(specs) if spec.get("type") in inputs.TAILED
+    }
+    paths_of_files = {number: found for number, found in paths.items() if specs[number]["type"] == "files"}
+    warnings: list[str] = []
+    if root is not None and paths_of_files:
+        config = logrotate.Configuration(root)
+        warnings += config.warnings
+        all_paths = [path for found in paths_of_files.values() for path in found]
+        names_by_rule = [(rule, _list_rotated(rule, all_paths, warnings)) for rule in config.rules]
+        rotated = {name for _rule, found in names_by_rule for name in found}
+        warnings += [
+            f"logrotate rotates {rule.pattern!r:.200} with copytruncate. Lines that Fluent Bit has not read before the "
+            "truncation are lost. If the program can reopen its log file, use create instead."
+            for rule, found in names_by_rule
+            if found and "copytruncate" in rule.directives
+        ]
+        for number, found in paths_of_files.items():
+            names = {path.spell(name) for path in found for name in rotated if _overlap_globs(name, path.real)}
+            # The owner of a link chooses its target, so these names apply only below that link.
+            for path, rule in product(_follow_user_links(found), config.rules):
+                own = _list_rotated(rule, [path], warnings)
+                names.update(path.spell(name) for name in own if _overlap_globs(name, path.real))
+            specs[number]["rotated"] = sorted(filter(_SAFE.fullmatch, names))[:MAX_EXCLUSIONS]
+            if len(specs[number]["rotated"]) < len(names):
+                warnings.append(
+                    f"Input {number} matches rotated files that cannot be excluded, because they have special "
+                    f"characters or need more than {MAX_EXCLUSIONS} patterns. Fluent Bit ships their lines twice. "
+                    "Use a narrower path, or set exclude."
+                )
+    warnings += _warn_about_patterns(specs, paths)
+    if root is not None:
+        warnings += _warn_about_files(specs, paths)
+    return {**options, "inputs": specs}, list(dict.fromkeys(warnings))
+
+
+def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str, Any], list[str]]:
+    """Return the options with `state` in each tail input, and warnings about files that are shipped again.
+
+    An input with an edited path takes over the database of the installed input that matched the same files.
+
+    Args:
+        options: as for fluent_bit.build_sections().
+        installed: the text of the current configuration.
+    """
+    specs = [dict(spec) for spec in options["inputs"]]
+    edited = {n: spec.get("path") or inputs.CONTAINERS for n, spec in enumerate(specs) if spec["type"] in inputs.TAILED}
+    found = [[text.replace("''", "'") for text in match] for match in _TAIL.findall(installed)]
+    old = {state: file_patterns.split(path.removesuffix(f",{state}.rotated.*")) for path, state in found}
+    usable = [state for state in old if state.rpartition("/")[0] == inputs.get_storage_path(options)]
+    for number, path in list(edited.items()):
+        if state := next((state for state in usable if old.get(state) == file_patterns.split(path)), None):
+            specs[number]["state"] = state
+            del edited[number], old[state]
+    warnings = []
+    for number, path in edited.items():
+        taken = [spec.get("state") for spec in specs]
+        related = [
+            state
+            for state, patterns in old.items()
+            if any(
+                _overlap_globs(_resolve(one), _resolve(other))
+                for one in patterns
+                for other in file_patterns.split(path)
+            )
+        ]
+        free = [state for state in related if state in usable and state not in taken]
+        state = free[0] if free else inputs.get_state_path(path, options)
+        while not free and (state in taken or state in old):
+            state += "x"
+        specs[number]["state"] = state
+        if lost := [pattern for other in related if other != state for pattern in old[other]]:
+            warnings.append(
+                f"Input {number} cannot keep the read positions of {','.join(lost)!r:.200}, because inputs were merged "
+                "or split, or storage_path changed. Fluent Bit ships the files that the input takes over from their "
+                "start, so their lines arrive twice."
+            )
+    return {**options, "inputs": specs}, warnings
+
+
+def render_script(options: Mapping[str, Any]) -> Optional[str]:
+    """Return the script that the systemd unit runs around each start, or None if no rotated names are excluded.
+
+    Fluent Bit identifies a file by its inode, so it continues a renamed file at the stored position.
+    """
+    calls = []
+    for spec in options["inputs"]:
+        if spec.get("rotated"):
+            state = spec.get("state") or inputs.get_state_path(spec["path"], options)
+            lists = (
+                file_patterns.split(spec["path"]),
+                spec["rotated"],
+                [*inputs.UNREADABLE, *file_patterns.split(spec.get("exclude"))],
+            )
+            arguments = [f"{state}.db", f"{state}.rotated.", *map(",".join, lists), str(MAX_LINKS)]
+            calls.append(f"catch_up {shlex.join(arguments)}\n")
+    return _SCRIPT + "".join(calls) if calls else None
+
+
+def overlap(first: str, second: str) -> bool:
+    """Return whether a name exists that matches both fnmatch patterns."""
+    left, right = _TOKEN.findall(first), _TOKEN.findall(second)
+    pending, seen = [(0, 0)], set()
+    while pending:
+        i, j = position = pending.pop()
+        if position in seen:
+            continue
+        seen.add(position)
+        one, other = "".join(left[i : i + 1]), "".join(right[j : j + 1])
+        if "*" in (one, other):
+            pending += [(min(i + 1, len(left)), j), (i, min(j + 1, len(right)))]
+        elif one and other and _share_character(one, other):
+            pending.append((i + 1, j + 1))
+    return (len(left), len(right)) in seen
+
+
+def _share_character(one: str, other: str) -> bool:
+    if len(one) == len(other) == 1:
+        return one == other or "?" in (one, other)
+    return any(fnmatchcase(char, one) and fnmatchcase(char, other) for char in f"{one}{other}0123456789")
+
+
+def _overlap_globs(first: str, second: str) -> bool:
+    return first.count("/") == second.count("/") and all(map(overlap, first.split("/"), second.split("/")))
+
+
+def _matches_glob(path: str, pattern: str) -> bool:
+    return path.count("/") == pattern.count("/") and fnmatchcase(path, pattern)
+
+
+def _matches_any(path: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatchcase(path, pattern) for pattern in patterns)
+
+
+def _split_directory(pattern: str) -> tuple[str, str]:
+    """Return the directory before the first wildcard, and the rest with its leading slash."""
+    directory = _MAGIC.split(pattern)[0].rpartition("/")[0]
+    return directory, pattern[len(directory) :]
+
+
+def _resolve(pattern: str) -> str:
+    directory, rest = _split_directory(pattern)
+    # The result is an exclusion pattern, so the target of a user's link could exclude the files of other users.
+    with suppress(FileError, ValueError):
+        return service_paths.resolve(directory or "/").rstrip("/") + rest
+    return pattern
+
+
+def _resolve_paths(spec: Mapping[str, Any], root: Optional[str]) -> list[_Path]:
+    paths = []
+    for pattern in file_patterns.split(spec.get("path") or (inputs.CONTAINERS if spec["type"] == "containers" else "")):
+        directory, rest = _split_directory(pattern)
+        real = pattern if root is None else _resolve(root.rstrip("/") + pattern)
+        paths.append(_Path(directory, real.removesuffix(rest), real, file_patterns.split(spec.get("exclude"))))
+    return paths
+
+
+def _follow_user_links(paths: Sequence[_Path]) -> Iterator[_Path]:
+    """Yield the paths that contain the link of an application, with that link resolved."""
+    for path in paths:
+        with suppress(ValueError, RecursionError):
+            target = os.path.realpath(path.real_directory or "/").rstrip("/")
+            if target != path.real_directory and not _MAGIC.search(target):
+                yield path._replace(real_directory=target, real=target + path.real.removeprefix(path.real_directory))
+
+
+def _list_files(pattern: str) -> list[str]:
+    with suppress(ValueError):
+        return sorted(filter(os.path.isfile, glob.glob(pattern)))
+    return []
+
+
+def _filter_sorted(files: Sequence[str], pattern: str) -> list[str]:
+    prefix = _MAGIC.split(pattern)[0]
+    same_prefix = files[bisect_left(files, prefix) : bisect_left(files, prefix + chr(0x10FFFF))]
+    return [file for file in same_prefix if _matches_glob(file, pattern)]
+
+
+def _list_rotated(rule: logrotate.Rule, paths: Sequence[_Path], warnings: list[str]) -> list[str]:
+    """Return patterns for the rotated copies of the files that an input reads."""
+    source = _resolve(rule.pattern)
+    if not any(_overlap_globs(source, path.real) for path in paths):
+        return []
+    patterns = list(map(_resolve, rule.list_rotated(source)))
+    if not _MAGIC.search(source):
+        return patterns if any(path.reads(source) for path in paths) else []
+    files = _list_files(source)
+    # With `*.log` and `extension .log`, audit-20260101.log may be a rotated file, or a file of the application.
+    repeated = any(_overlap_globs(pattern, source) for pattern in patterns)
+    names = {
+        file: list(map(_resolve, rule.list_rotated(file, repeated=repeated)))
+        for file in files
+        if not _MAGIC.search(file) and any(path.reads(file) for path in paths)
+    }
+    # List the directory only once. Its owner can create any number of files.
+    rotated = {file for pattern in patterns for file in _list_files(pattern)}
+    candidates = sorted({*files, *rotated})
+    copies = {copy for found in names.values() for name in found for copy in _filter_sorted(candidates, name)}
+    has_strangers = not rotated <= copies
+    reaches_deeper = any(
+        path.real.count("/") > pattern.count("/") and overlap(pattern, path.real)
+        for pattern in patterns
+        for path in paths
+    )
+    if not (repeated or has_strangers or reaches_deeper) and any(path.reads(source) for path in paths):
+        return patterns
+    exact = [name for file, found in names.items() if file not in copies for name in found]
+    if any(_overlap_globs(pattern, path.real) for pattern in patterns for path in paths):
+        warnings.append(
+            f"logrotate rotates {rule.pattern!r:.200} to names that an input matches, and that other log files could "
+            "have too. Only the rotated names of the existing files are excluded. Run this task again after a new "
+            "log file appears, or set olddir in the logrotate configuration."
+        )
+    return exact
+
+
+def _warn_about_patterns(specs: Sequence[Mapping[str, Any]], paths: Mapping[int, Sequence[_Path]]) -> Iterator[str]:
+    plain = [number for number in paths if not specs[number].get("exclude")]
+    for number in plain:
+        if not specs[number].get("rotated") and any(path.real.endswith("*") for path in paths[number]):
+            yield (
+                f"Input {number} has a path that ends with *, and no rotated names are excluded. If a program rotates "
+                "the files, Fluent Bit ships their lines twice. End the path with the files' extension, or set exclude."
+            )
+    for first, second in combinations(plain, 2):
+        if any(_overlap_globs(one.real, other.real) for one in paths[first] for other in paths[second]):
+            yield _describe_overlap(first, second)
+
+
+def _describe_overlap(first: int, second: int) -> str:
+    return (
+        f"Inputs {first} and {second} match the same files, directly or through links, so Fluent Bit ships their lines "
+        "twice. Put the paths into one input, separated by commas, or set exclude."
+    )
+
+
+def _warn_about_files(specs: Sequence[Mapping[str, Any]], paths: Mapping[int, Sequence[_Path]]) -> Iterator[str]:
+    readers: dict[tuple[int, int], tuple[int, str]] = {}
+    for number, found in paths.items():
+        excluded = [
+            *inputs.UNREADABLE,
+            *file_patterns.split(specs[number].get("exclude")),
+            *specs[number].get("rotated", []),
+        ]
+        excluded += inputs.exclude_gzip(specs[number].get("path"))
+        files = {path.spell(file): file for path in found for file in _list_files(path.real)}
+        files = {name: file for name, file in files.items() if not _matches_any(name, excluded)}
+        suspects = []
+        for name, file in files.items():
+            with suppress(OSError):
+                status = os.stat(file)
+                reader, first_file = readers.setdefault((status.st_dev, status.st_ino), (number, file))
+                if reader != number:
+                    yield _describe_overlap(reader, number)
+                elif first_file != file:
+                    suspects.append(name)
+            directory, base = os.path.split(name)
+            original = f"{directory}/{_STAMP.sub('', base.removesuffix('.gz'), count=1)}"
+            if name.endswith(".gz") or (original != name and original in files):
+                suspects.append(name)
+        if suspects:
+            yield (
+                f"Input {number} matches files that look like a rotated copy or a second name of a log file, such as "
+                f"{suspects[0]!r:.200}. No logrotate rule produces this name, so the file is not excluded. If it "
+                "repeats the lines of another file, add it to the input's exclude option."
+            )

@@ -1,0 +1,138 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare what fluent-bit.service runs with the configuration of this collection."""
+
+from __future__ import annotations
+
+import glob
+import os
+import re
+from contextlib import suppress
+from typing import NamedTuple, Optional
+
+from ...base.disk.files import read_regular
+from ...base.errors import LogsError
+from ...base.untrusted import MAX_BYTES
+from ..config.inputs import UNIT
+from . import other_config
+from .install import UNITS_DIRECTORY, CommandRunner, File
+
+_OUR_FILES = ("custodes.yaml", "custodes.conf")
+_DROP_IN_PARENTS = ("/lib", "/usr/lib", "/usr/local/lib", "/run", "/etc")
+"""A drop-in hides one of the same name below an earlier directory."""
+_UNIT_FILE = f"{UNITS_DIRECTORY}/{UNIT}"
+
+
+class DropIn(NamedTuple):
+    """A file that replaces the unit's ExecStart, and its command."""
+
+    path: str
+    command: list[str]
+
+
+class Service(NamedTuple):
+    """fluent-bit.service on this host. `run` runs a program, and `root` is used as "/"."""
+
+    run: CommandRunner
+    root: str
+
+    def warn_of_takeover(self) -> list[str]:
+        """Return a warning if the service runs another configuration now, or would after the next boot."""
+        state = self._show("ActiveState", "UnitFileState", "MainPID", "ExecStart")
+        if state.get("ActiveState") not in ("active", "activating") and state.get("UnitFileState") != "enabled":
+            return []
+        configured = re.search(r"argv\[\]=(.*?) ;", state.get("ExecStart", ""))
+        command = self._read_command(state.get("MainPID", "0")) or (configured[1].split() if configured else [])
+        pipeline = other_config.read(command, self.root)
+        is_ours = any(os.path.basename(path) in _OUR_FILES for path in pipeline.files)
+        if is_ours or not (pipeline.files or pipeline.inputs):
+            return []
+        source = pipeline.files[0] if pipeline.files else "its command line"
+        message = (
+            f"{UNIT} runs its own configuration from {source}, and this pipeline replaces it. These inputs stop: "
+            f"{', '.join(pipeline.inputs) or 'none were recognized'}. These outputs stop: "
+            f"{', '.join(pipeline.outputs) or 'none were recognized'}. The old files are kept. To carry the pipeline "
+            "over, add its inputs to fluent_bit_inputs, and its parsers, filters and outputs to fluent_bit_snippet."
+        )
+        return [message]
+
+    def list_lossy_outputs(self) -> list[str]:
+        """Return the outputs of the running service that drop lines in a short outage."""
+        pipelines = [other_config.read(self._read_command(pid), self.root) for pid in self.list_processes()]
+        return sorted({output for pipeline in pipelines for output in pipeline.lossy_outputs})
+
+    def has_other_unit(self) -> bool:
+        """Return whether the operator wrote the unit file, or it does not exist."""
+        text = self._read(_UNIT_FILE)
+        return not any(name in text for name in _OUR_FILES)
+
+    def plan_backup(self, directory: str) -> list[File]:
+        """Return a copy of the operator's unit file, which the unit of this collection replaces."""
+        text = self._read(_UNIT_FILE)
+        if not text or not self.has_other_unit():
+            return []
+        # A unit may have secrets in any form.
+        return [File(f"{directory}/{UNIT}.orig", text, 0o600, secret=True)]
+
+    def reject_drop_in(self, config: str) -> None:
+        """Raise LogsError if a drop-in starts Fluent Bit with another configuration than `config`."""
+        drop_in = self._find_drop_in()
+        if drop_in is None:
+            return
+        pipeline = other_config.read(drop_in.command, self.root)
+        # A script or a variable may start the right configuration. verify() checks the process.
+        is_known = pipeline.files and pipeline.files[0].startswith("/") and "$" not in pipeline.files[0]
+        if is_known and config not in pipeline.files:
+            raise LogsError(
+                f"Cannot configure Fluent Bit: the drop-in {drop_in.path} overrides ExecStart, so {UNIT} runs "
+                f"{pipeline.files[0]} and not {config}. Nothing was changed. Remove the ExecStart lines from the "
+                "drop-in, and run this task again."
+            )
+
+    def list_processes(self) -> list[str]:
+        """Return the IDs of the main process, which is 0 for a stopped service, and of its children."""
+        pid = self._show("MainPID").get("MainPID", "0")
+        return [pid, *self._read(f"/proc/{pid}/task/{pid}/children").split()]
+
+    def runs_other_config(self, config: str) -> bool:
+        """Return whether the service has a process, and neither that process nor a child runs `config`."""
+        commands = [command for process in self.list_processes() if (command := self._read_command(process))]
+        return bool(commands) and all(config not in other_config.read(one, self.root).files for one in commands)
+
+    def verify(self, config: str) -> None:
+        """Raise LogsError if a drop-in makes the service run another configuration than `config`."""
+        drop_in = self._find_drop_in()
+        if drop_in and self.runs_other_config(config):
+            raise LogsError(
+                f"{UNIT} was restarted, but does not run {config}. The drop-in {drop_in.path} overrides ExecStart. "
+                "Remove the ExecStart lines from the drop-in, and run this task again."
+            )
+
+    def _find_drop_in(self) -> Optional[DropIn]:
+        """Read the files, because systemd lists no drop-in before the unit is installed and loaded."""
+        root = self.root.rstrip("/")
+        by_name = {
+            os.path.basename(path): path.removeprefix(root)
+            for parent in _DROP_IN_PARENTS
+            for path in glob.glob(f"{root}{parent}/systemd/system/{UNIT}.d/*.conf")
+        }
+        for name in sorted(by_name, reverse=True):
+            text = self._read(by_name[name]).replace("\\\n", " ")
+            commands = re.findall(r"(?m)^[ \t]*ExecStart[ \t]*=(.*)", text)
+            if commands:
+                return DropIn(by_name[name], commands[-1].split())
+        return None
+
+    def _read_command(self, pid: str) -> list[str]:
+        return [word for word in self._read(f"/proc/{pid}/cmdline").split("\0") if word]
+
+    def _read(self, path: str) -> str:
+        with suppress(OSError):
+            return read_regular(os.path.realpath(self.root.rstrip("/") + path), MAX_BYTES).decode(errors="replace")
+        return ""
+
+    def _show(self, *properties: str) -> dict[str, str]:
+        """Return the unit's properties, or {} on a host without systemd."""
+        code, output = self.run(["systemctl", "show", f"--property={','.join(properties)}", UNIT], {})
+        return dict(line.split("=", 1) for line in output.splitlines() if "=" in line and code == 0)

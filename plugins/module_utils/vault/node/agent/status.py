@@ -1,0 +1,69 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find out whether the backup agent of a recovered node works."""
+
+from __future__ import annotations
+
+import zipfile
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from ....base.disk.files import read_json
+from ....base.errors import FileError, RecoveryError
+from ....base.text import shorten_output
+from ....services.program import AGENT
+from .units import name_raft_log_service
+
+HOME = Path("/etc/custodes")
+
+
+def find_agent() -> Path | None:
+    """Return the configuration of the agent that backs up the cluster on this host."""
+    for path in (HOME / "snapshot.json", *sorted(HOME.glob("snapshot-*/snapshot.json"))):
+        with suppress(FileError, OSError):
+            config = read_json(path)
+            is_for_other_cluster = config.get("name") and not config.get("only_on_leader")
+            if not is_for_other_cluster:
+                return path
+    return None
+
+
+def find_problem(config: Path, run: Callable[[Sequence[str]], tuple[int, str]], checks_login: bool) -> str:
+    """Return why this agent takes no snapshots, or "". Raises RecoveryError if that cannot be found out."""
+    name = "snapshot" if config.parent == HOME else config.parent.name
+    # The second name is that of earlier releases.
+    if run(["systemctl", "is-active", f"custodes-{name}.timer", f"vault-{name}.timer"])[0]:
+        return f"custodes-{name}.timer is not active"
+    check = "--check-login" if checks_login else "--check-config"
+    status, output = run([AGENT, "snapshot", check, "--config", str(config)])
+    if output.startswith("usage:"):
+        raise RecoveryError(f"Cannot test the agent: the installed release has no option {check}.")
+    return f"{AGENT} snapshot {check} exits with {status}: {shorten_output(output)}" if status else ""
+
+
+def find_timer_problem(name: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+    """Return "stopped", "disabled" or "" for the timer of an agent. `name` is ``snapshot`` or ``snapshot-NAME``."""
+    # The second name is that of earlier releases.
+    return _find_unit_problem([f"custodes-{name}.timer", f"vault-{name}.timer"], run)
+
+
+def find_archiver_problem(name: str, run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+    """Return "stopped", "disabled" or "" for the service that archives the log. `name` is vault_snapshot_name."""
+    return _find_unit_problem([name_raft_log_service(name)], run)
+
+
+def _find_unit_problem(units: Sequence[str], run: Callable[[Sequence[str]], tuple[int, str]]) -> str:
+    for unit in units:
+        if run(["systemctl", "is-active", unit])[0] == 0:
+            state = run(["systemctl", "is-enabled", unit])[1].split()
+            return "" if "enabled" in state else "disabled"
+    return "stopped"
+
+
+def reads_restore_note() -> bool:
+    """Return False for the agent of a release that does not know the note of a recovery."""
+    with suppress(OSError, zipfile.BadZipFile), zipfile.ZipFile(AGENT) as agent:
+        return any("/backup/restore_note." in name for name in agent.namelist())
+    return False

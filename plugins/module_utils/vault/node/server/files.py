@@ -1,0 +1,375 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Write the files of a Vault server on its host, after Vault and systemd have validated them.
+
+Vault validates the new configuration in a temporary directory, with an empty data directory and the new certificates.
+The validation runs as Vault's user, with the seal's credentials in its environment. It does not affect the running
+server.
+"""
+
+from __future__ import annotations
+
+import grp
+import os
+import pwd
+import re
+import stat
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from datetime import datetime, timezone
+from typing import NamedTuple, Optional
+
+from ....base.disk.files import explain
+from ....base.disk.install import NOT_OURS, apply_changes, build_diff, validation_directory
+from ....base.disk.owned_files import Change, Content, put, read
+from ....base.disk.paths import set_up_directory
+from ....base.errors import VaultConfigError
+from ....base.hiding.redaction import find_inline_secrets, hide_in_file
+from ....vault_api.configuration import Configuration
+from ..transient_units import RUN_TRANSIENT, explain_start_failure
+from .config_changes import find_harmful_changes, hide_in_text, hide_secrets
+
+STAGE = "@STAGE@"
+"""Placeholder for the temporary directory, which contains the certificate files and the `data` directory."""
+MAX_FILE_BYTES = 1024 * 1024
+"""Maximum number of bytes to read from an existing file."""
+HIDDEN = "(hidden)\n"
+_MARKER = b"# Managed by Ansible (role custodes.security_dr.vault_server)."
+
+# Skip these checks, because they report false errors. The disk check fails if any disk of the host is full, and
+# read-only images are always full. The telemetry check reports any telemetry as an incomplete Stackdriver
+# configuration.
+_SKIPPED_CHECKS = ("Check Disk Usage", "Check Telemetry")
+_COLOR = re.compile(r"\x1b\[[0-9;]*m")
+# Vault only warns about an unknown option and ignores it. Treat this as an error, because it may be a typo.
+_UNKNOWN_OPTION = "Unknown or unsupported"
+_CRASH = "panic: "
+# Vault's check trusts only the roots in the server's own file, which normally has none.
+_UNKNOWN_ROOT = "Failed to verify intermediate certificate: x509: certificate signed by unknown authority"
+_END_OF_CERTIFICATE = "-----END CERTIFICATE-----"
+_PROBLEM = re.compile(rf"failure \] .{{1,500}}: |{_UNKNOWN_OPTION}")
+
+Run = Callable[[Sequence[str]], tuple[int, str, str]]
+"""Function that runs a program and returns its exit code, standard output and standard error."""
+
+
+class Account(NamedTuple):
+    """The user that runs Vault. In check mode, `uid` and `gid` are -1 if the user does not exist."""
+
+    name: str
+    uid: int
+    gid: int
+
+
+class Directory(NamedTuple):
+    """A directory.
+
+    The directory belongs to Vault's group. Its owner is Vault's user if `owned_by_vault` is set, and root otherwise.
+    """
+
+    path: str
+    mode: int
+    owned_by_vault: bool
+
+
+class Certificate(NamedTuple):
+    """A file owned by root and Vault's group. `name` is its file name in the temporary directory."""
+
+    name: str
+    path: str
+    content: str
+    mode: int
+
+
+class TextFile(NamedTuple):
+    """The path and content of a text file."""
+
+    path: str
+    content: str
+
+
+class DesiredState(NamedTuple):
+    """The desired files and directories.
+
+    Attributes:
+        program: path to the Vault binary. If it does not exist, validation is skipped.
+        user: the user that runs Vault.
+        directories: directories to create, in this order.
+        certificates: the CA certificate, the server's certificate and its private key.
+        environment: environment file for systemd, with secrets. Only root can read it.
+        config: configuration of Vault.
+        validation_config: configuration for the validation, with `STAGE` as the path of the temporary directory.
+        unit: systemd unit.
+        backup_directory: gets a private copy of each replaced file, unless it is empty.
+    """
+
+    program: str
+    user: Account
+    directories: Sequence[Directory]
+    certificates: Sequence[Certificate]
+    environment: TextFile
+    config: TextFile
+    validation_config: str
+    unit: TextFile
+    backup_directory: str = ""
+
+
+class Outcome(NamedTuple):
+    """The paths that were or would be changed, and a diff of each file with secrets hidden."""
+
+    changed: list[str]
+    diff: list[dict[str, str]]
+
+
+class ServerFiles:
+    """The Vault server files on this host.
+
+    Args:
+        desired: the desired files and directories.
+        run: function that runs a program.
+        root: uid and gid of root.
+        check: True for check mode, which validates the files but changes nothing.
+    """
+
+    def __init__(self, desired: DesiredState, run: Run, root: tuple[int, int] = (0, 0), *, check: bool = False) -> None:
+        self._desired, self._run, self._root, self._check = desired, run, root, check
+
+    def apply(self, protect_data: bool = False) -> Outcome:
+        """Validate everything, then write the files that differ. The systemd unit is written last.
+
+        If `protect_data` is set, refuse changes that would harm a node with data.
+        Raises VaultConfigError and FileError.
+        """
+        if find_inline_secrets({"unit": self._desired.unit.content}):
+            raise VaultConfigError(
+                f"Cannot write {self._desired.unit.path}: the unit contains a secret, and every user can read a unit. "
+                "Nothing was changed. Move the secret to the environment_content option."
+            )
+        for certificate in self._desired.certificates:
+            if certificate.mode & stat.S_IROTH and "PRIVATE KEY-----" in certificate.content:
+                raise VaultConfigError(
+                    f"Cannot write {certificate.path}: the content includes a private key, and every user can read "
+                    "the file. Nothing was changed. Provide only the certificates."
+                )
+        files = self._files()
+        for directory in self._desired.directories:
+            self._check_exposure(directory, set(files))
+        changes = [Change(path, read(path, MAX_FILE_BYTES), content) for path, content in files.items()]
+        if protect_data:
+            self._check_changes(changes)
+        # The group of a user that check mode has not created is -1, which must count as a difference here.
+        pending = [change for change in changes if change.before != change.after]
+        if self._desired.user.uid >= 0 and os.path.exists(self._desired.program):
+            with self._stage() as stage:
+                self._check_config(stage)
+                if any(change.path == self._desired.unit.path for change in pending):
+                    self._check_unit(stage)
+        changed = [directory.path for directory in self._desired.directories if self._differs(directory)]
+        if not self._check:
+            for directory in self._desired.directories:
+                self._create_directory(directory)
+            # Until now, the previous owner of a directory could replace a file that was up to date.
+            pending = [one for one in changes if one in pending or read(one.path, MAX_FILE_BYTES) != one.after]
+            self._keep_replaced(pending)
+            apply_changes(pending)
+        return Outcome(changed + [change.path for change in pending], [self._diff(change) for change in pending])
+
+    def _keep_replaced(self, changes: Sequence[Change]) -> None:
+        """The files may have the only copy of a seal's token or of a key."""
+        replaced = {path: old.data for path, old, new in changes if old and new and old.data != new.data}
+        if not (replaced and self._desired.backup_directory):
+            return
+        now = datetime.now(timezone.utc).strftime("%Y%m%dT%H%M%S.%fZ")
+        directory = os.path.join(self._desired.backup_directory, now)
+        try:
+            set_up_directory(directory, 0o700, *self._root)
+        except OSError as error:
+            raise VaultConfigError(
+                f"Cannot keep the current files in {directory}: {explain(error)}. No file was replaced. Fix the "
+                "cause, then run this again."
+            ) from error
+        for path, data in replaced.items():
+            put(os.path.join(directory, path.strip("/").replace("/", "_")), Content(data, 0o600, *self._root))
+
+    def newer_than(self, started_file: str) -> bool:
+        """Return whether the program, or a file that it reads only at startup, is newer than `started_file`.
+
+        The timestamp of `started_file` is ignored unless root owns it. Otherwise Vault's user could prevent restarts.
+        """
+        desired = self._desired
+        paths = (desired.program, desired.environment.path, desired.config.path, desired.unit.path)
+        changed = max((status.st_ctime for status in map(_lstat, paths) if status), default=0.0)
+        started = _lstat(started_file)
+        return changed > (started.st_mtime if started and started.st_uid == self._root[0] else 0.0)
+
+    def _files(self) -> dict[str, Content]:
+        desired, (uid, gid) = self._desired, self._root
+        vault_gid = desired.user.gid
+        return {
+            **{one.path: Content(one.content.encode(), one.mode, uid, vault_gid) for one in desired.certificates},
+            desired.environment.path: Content(desired.environment.content.encode(), 0o600, uid, gid),
+            desired.config.path: Content(desired.config.content.encode(), 0o640, uid, vault_gid),
+            desired.unit.path: Content(desired.unit.content.encode(), 0o644, uid, gid),
+        }
+
+    def _diff(self, change: Change) -> dict[str, str]:
+        path, old, new = change
+        if new is None or path not in (self._desired.config.path, self._desired.unit.path):
+            return build_diff(path, HIDDEN if old else "", f"{HIDDEN}new\n")
+        hide = hide_secrets if path == self._desired.config.path else hide_in_text
+        # Hide a file that this collection did not write, because it may have secrets that `hide_secrets` does not know.
+        if old and (old.uid != new.uid or (_MARKER in new.data and _MARKER not in old.data)):
+            return build_diff(path, NOT_OURS, hide(_decode(new)))
+        return build_diff(path, hide(_decode(old)), hide(_decode(new)))
+
+    def _check_exposure(self, directory: Directory, managed: set[str]) -> None:
+        """Raise VaultConfigError if opening a private directory would let every user read its other files."""
+        status = _lstat(directory.path)
+        if not status or not stat.S_ISDIR(status.st_mode) or not directory.mode & ~status.st_mode & stat.S_IXOTH:
+            return
+        managed = managed | {one.path for one in self._desired.directories}
+        for name in sorted(os.listdir(directory.path)):
+            entry = _lstat(path := os.path.join(directory.path, name))
+            if entry and path not in managed and not stat.S_ISLNK(entry.st_mode) and entry.st_mode & 0o005:
+                raise VaultConfigError(
+                    f"Cannot set the mode of {directory.path} to {directory.mode:04o}: every user could then read "
+                    f"{name!r:.100} in it. Nothing was changed. Run chmod o-rwx on the entries of this directory."
+                )
+
+    def _differs(self, directory: Directory) -> bool:
+        status = _lstat(directory.path)
+        if status is None or not stat.S_ISDIR(status.st_mode):
+            return True
+        owner = (status.st_uid, status.st_gid)
+        return owner != self._owner(directory) or stat.S_IMODE(status.st_mode) != directory.mode
+
+    def _owner(self, directory: Directory) -> tuple[int, int]:
+        return (self._desired.user.uid if directory.owned_by_vault else self._root[0]), self._desired.user.gid
+
+    def _create_directory(self, directory: Directory) -> None:
+        try:
+            set_up_directory(directory.path, directory.mode, *self._owner(directory))
+        except OSError as error:
+            raise VaultConfigError(
+                f"Cannot create the directory {directory.path}: {explain(error)}. Fix the cause, then run this again."
+            ) from error
+
+    @contextmanager
+    def _stage(self) -> Iterator[str]:
+        """Create the temporary directory for the validation. Root can write to it; Vault's user can only read it."""
+        desired, user = self._desired, self._desired.user
+        with validation_directory("vault-check-", VaultConfigError) as stage:
+            set_up_directory(stage, 0o750, self._root[0], user.gid)
+            set_up_directory(f"{stage}/data", 0o700, user.uid, user.gid)
+            texts = {one.name: (_prepare_for_check(one), user.gid, 0o640) for one in desired.certificates}
+            texts["vault.hcl"] = (desired.validation_config.replace(STAGE, stage), user.gid, 0o640)
+            texts["vault.env"] = (desired.environment.content, self._root[1], 0o600)
+            for name, (text, gid, mode) in texts.items():
+                put(f"{stage}/{name}", Content(text.encode(), mode, self._root[0], gid))
+            yield stage
+
+    def _check_changes(self, files: Sequence[Change]) -> None:
+        config, environment = self._desired.config, self._desired.environment
+        old = {file.path: _decode(file.before) for file in files}
+        try:
+            before = Configuration.parse(old[config.path], "the installed file")
+            after = Configuration.parse(config.content, "the new file")
+            problems = " ".join(find_harmful_changes(before, old[environment.path], after, environment.content))
+        except VaultConfigError as error:
+            problems = str(error)
+        if problems:
+            raise VaultConfigError(
+                f"Cannot change {config.path} on a node with data. {problems} The current configuration was not "
+                "touched. If the change is intended, set vault_server_protect_data to false for one run."
+            )
+
+    def _check_config(self, stage: str) -> None:
+        # This runs as Vault's user. The seal's credentials are not on the command line.
+        transient = [*RUN_TRANSIENT, f"--uid={self._desired.user.name}"]
+        environment = [f"--property=EnvironmentFile={stage}/vault.env", "--"]
+        diagnose = [self._desired.program, "operator", "diagnose", *(f"-skip={name}" for name in _SKIPPED_CHECKS)]
+        command = [*transient, *environment, *diagnose, f"-config={stage}/vault.hcl"]
+        code, out, err = self._run(command)
+        if failure := explain_start_failure(err):
+            raise VaultConfigError(f"Cannot check the new configuration: {failure}. The current one was not touched.")
+        if _CRASH in err:
+            # Retry without the auto-unseal check. OpenBao 2.6.2 and 2.7.2 crash in that check and print no result.
+            code, out, err = self._run([*command, "-skip=Check Autounseal Encryption"])
+        problems = parse_problems(out)
+        lacks_only_root = bool(problems) and all(_UNKNOWN_ROOT in problem for problem in problems)
+        # Exit code 2 means that there are only warnings, or that the program crashed.
+        is_accepted = code in (0, 2) or lacks_only_root
+        if not is_accepted or _CRASH in err or _UNKNOWN_OPTION in out:
+            for value in sorted(_list_values(self._desired.environment.content), key=len, reverse=True):
+                out, err = out.replace(value, HIDDEN.strip()), err.replace(value, HIDDEN.strip())
+            output = "; ".join(parse_problems(out)) or (out + err).strip()
+            raise VaultConfigError(
+                f"The server rejected the new configuration {self._desired.config.path}: "
+                f"{hide_in_file(output.replace(stage, 'STAGE'), is_message=True)}. "
+                "The current configuration was not touched."
+            )
+
+    def _check_unit(self, stage: str) -> None:
+        # Keep the file name, because systemd derives the unit type from its suffix.
+        unit = f"{stage}/{os.path.basename(self._desired.unit.path)}"
+        put(unit, Content(self._desired.unit.content.encode(), 0o644, *self._root))
+        code, out, err = self._run(["systemd-analyze", "verify", unit])
+        if code != 0:
+            output = (out + err).strip().replace(unit, self._desired.unit.path)
+            raise VaultConfigError(f"systemd rejected the new unit: {output[-1500:]} Nothing was changed.")
+
+
+def _prepare_for_check(certificate: Certificate) -> str:
+    """Return only the leaf of the server's chain. After an unknown root, Vault would not check the leaf's dates."""
+    leaf, end, issuers = certificate.content.partition(_END_OF_CERTIFICATE)
+    is_chain = certificate.name == "server.pem" and _END_OF_CERTIFICATE in issuers
+    return f"{leaf}{end}\n" if is_chain else certificate.content
+
+
+def _list_values(environment: str) -> list[str]:
+    """Return the values of an environment file that are long enough to be secrets, also as Go quotes them."""
+    quoted = re.findall(r'(?ms)^\w+="((?:[^"\\]|\\.){8,})"', environment)
+    lines = [line for value in quoted for line in map(str.strip, value.split("\n")) if len(line) >= 8]
+    return [form for line in lines for form in (line, re.sub(r"\\(.)", r"\1", line))]
+
+
+def account(name: str, *, check: bool = False) -> Account:
+    """Return the user and the group with this name.
+
+    Raises VaultConfigError if they do not exist, except in check mode.
+    """
+    try:
+        return Account(name, pwd.getpwnam(name).pw_uid, grp.getgrnam(name).gr_gid)
+    except KeyError:
+        if check:
+            return Account(name, -1, -1)
+        raise VaultConfigError(
+            f"The user {name} or the group {name} does not exist on this host. Nothing was changed. Create both."
+        ) from None
+
+
+def parse_mode(mode: str) -> int:
+    """Convert an octal mode to a number. Raises VaultConfigError."""
+    if not re.fullmatch("0?[0-7]{3}", mode):
+        raise VaultConfigError(f"{mode!r} is not a valid mode. Nothing was changed. Use octal digits, such as '0640'.")
+    return int(mode, 8)
+
+
+def parse_problems(output: str) -> list[str]:
+    """Return the problems in the output of ``vault operator diagnose``, one for each line."""
+    lines = (_COLOR.sub("", line) for line in output.splitlines())
+    return [line.strip(" .") for line in lines if _PROBLEM.search(line) and "HCP link" not in line]
+
+
+def _lstat(path: str) -> Optional[os.stat_result]:
+    try:
+        return os.lstat(path)
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        raise VaultConfigError(f"Cannot read {path}: {explain(error)}. Run the task as root (become).") from error
+
+
+def _decode(content: Optional[Content]) -> str:
+    return content.data.decode(errors="replace") if content else ""

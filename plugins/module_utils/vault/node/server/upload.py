@@ -1,0 +1,56 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Let the snapshot agent upload the large files of a server. Only the agent may have access to the stores."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from ....base.disk.files import read_json
+from ....base.errors import FileError, ServiceError
+from ....base.text import shorten_output
+from ....base.untrusted import load_json
+from ....services.program import AGENT
+from ...stores.identity import identify
+
+
+def identify_buckets(agent_name: str) -> str:
+    """Return a text that is equal on hosts with the same buckets, or "" if a store may be only this host's."""
+    with suppress(FileNotFoundError, FileError):
+        stores = read_json(_locate_config(agent_name)).get("destinations", [])
+        if all(isinstance(store, dict) and store.get("type", "filesystem") != "filesystem" for store in stores):
+            locations = [identify(store) for store in stores]
+            return hashlib.sha256(json.dumps(locations).encode()).hexdigest()
+    return ""
+
+
+def upload(
+    run: Callable[[Sequence[str]], tuple[int, str]],
+    agent_name: str,
+    files: Mapping[str, str],
+    *,
+    reads_back: bool,
+    check_mode: bool,
+) -> dict[str, Any]:
+    """Return the result of agent/server_files.py. `files` has the paths by checksum. Raises ServiceError."""
+    command = [AGENT, "server-files", "--config", _locate_config(agent_name)]
+    has_agent = os.path.exists(command[-1])
+    command += [flag for flag, is_set in (("--read-back", reads_back), ("--check", check_mode)) if is_set]
+    command += [f"{sha256}={path}" for sha256, path in files.items()]
+    status, output = run(command) if has_agent else (1, "this host has no snapshot agent.")
+    if status and check_mode:
+        # A real run installs or upgrades the agent first.
+        return {"changed": True, "stored": sorted(files)}
+    if status:
+        raise ServiceError(f"Cannot upload {', '.join(files.values())}: {shorten_output(output)}")
+    return dict(load_json(output.splitlines()[0], dict))
+
+
+def _locate_config(agent_name: str) -> str:
+    return f"/etc/custodes/snapshot-{agent_name}/snapshot.json" if agent_name else "/etc/custodes/snapshot.json"

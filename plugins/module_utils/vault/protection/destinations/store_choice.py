@@ -1,0 +1,201 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the stores of protect_vault with their credentials, and test them before an agent gets them.
+
+The stores are those of vault_store, or else those of the last run. Each option of a store comes from the first of these
+that has it: vault_store, vault_snapshot_destinations, the installed agents, the kit.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from functools import reduce
+
+from ....base.errors import ProtectionError, StoreError
+from ....base.hiding.secret_values import clean_secrets
+from ....settings.declaration import Options
+from ...stores import open_store
+from ...stores.base import get_type
+from ...stores.credentials import CREDENTIALS, QUESTIONS, is_refusal
+from ...stores.spec import StoreSpec, read_stores
+from ..for_kit.saved_agent import KIT_KEY, SavedAgent
+from ..observation import Cluster
+from ..questions import Interview
+from ..run import Run
+from . import buckets, storage
+
+_CREDENTIALS = "vault_store_credentials"
+_HIDDEN_FROM_SERVICE = r"/(home|root|tmp|var/tmp|run/user)(/|$)"
+
+
+class StoreChoice:
+    """The stores of one run, as the controller uses them. The methods raise CustodesError.
+
+    Attributes:
+        in_kit: the stores of the last run, without the kit's own key.
+    """
+
+    def __init__(self, run: Run, interview: Interview) -> None:
+        self._run, self._interview = run, interview
+        self.in_kit = self._list_in_kit()
+        self._installed: list[StoreSpec] = []
+        self._own: list[StoreSpec] = []
+        self._added: list[StoreSpec] = []
+        for host in run.agents:
+            self._installed += host.describe_for_controller(host.agent.destinations)
+            self._own += host.describe_for_controller(host.list_own_stores(host.agent))
+            self._added += host.describe_for_controller(host.agent.added_stores)
+
+    def _list_in_kit(self) -> list[StoreSpec]:
+        kit = self._run.kit
+        stores = read_stores(kit.get("vault_protect_store") or kit.get("vault_recovery_store"), "the store of the kit")
+        if not self._run.installed_agents:
+            stores = list(map(SavedAgent.from_kit(kit).complete, stores))
+        if kit.get(KIT_KEY):
+            stores[0] = stores[0].without(CREDENTIALS)
+        return stores
+
+    def list_earlier(self) -> list[StoreSpec]:
+        """Return the stores of the kit, which has their CAs, and then of the agents, whose keys can write."""
+        return self.in_kit + self._installed
+
+    def find(self) -> list[StoreSpec]:
+        """Return the stores, buckets first."""
+        stores: list[StoreSpec] = []
+        for wanted in self._find_wanted():
+            given = StoreSpec(clean_secrets(wanted))
+            _check_place(given)
+            known = self._list_known(given)
+            store = reduce(StoreSpec.merge, [*known, given])
+            if store.find_in(stores):
+                continue
+            has_given_key = bool(self._run.settings.stores) and given.has_credentials
+            if not (store.is_directory or has_given_key):
+                store = self._add_credentials(store, is_known=bool(known) or given.has_credentials)
+            self._interview.secrets += [store.get(name) for name in CREDENTIALS]
+            stores.append(store)
+        return sorted(stores, key=lambda store: store.is_directory)
+
+    def _find_wanted(self) -> list[StoreSpec]:
+        if stores := self._run.settings.stores or self._list_on_hosts() or self.in_kit:
+            return stores
+        if own := self._run.list_own_destinations():
+            return list(map(storage.for_controller, own))
+        answer = self._interview.require("vault_store", "Store for the snapshots, such as s3://BUCKET/PREFIX")
+        return read_stores(answer, "vault_store")
+
+    def _list_on_hosts(self) -> list[StoreSpec]:
+        """Return the stores of the last vault_store in their order, or without one the user's own destinations."""
+        stores = self._added + self._own
+        if not (self._added and self.in_kit):
+            return stores
+        recalled = [found for store in self.in_kit if (found := store.find_in(stores))]
+        return recalled + self._added
+
+    def _list_known(self, given: StoreSpec) -> list[StoreSpec]:
+        """Return the options that the other sources have for a store. The last ones win."""
+        on_hosts = [store for stores in (self._installed, self._own) if (store := given.find_in(stores))]
+        in_kit = given.find_in(self.in_kit)
+        return [in_kit, *on_hosts] if in_kit else on_hosts
+
+    def _add_credentials(self, store: StoreSpec, *, is_known: bool) -> StoreSpec:
+        answer = self._run.settings.store_credentials
+        if answer == "role":
+            return store.without(CREDENTIALS)
+        if answer and answer != "ask":
+            _check_credentials(answer, store, f"{_CREDENTIALS} must be the word role or ask, or a dictionary")
+            return store.merge(clean_secrets(answer))
+        if answer == "ask" or not is_known or self._has_lost_key(store):
+            return self._ask_credentials(store)
+        return store
+
+    def _has_lost_key(self, store: StoreSpec) -> bool:
+        """If the kit has a key of its own, only the hosts had the key that writes."""
+        if store.has_credentials or store.find_in(self._installed + self._own):
+            return False
+        return bool(self.recall_kit_key(store)) and SavedAgent.from_kit(self._run.kit).has_key
+
+    def _ask_credentials(self, store: StoreSpec) -> StoreSpec:
+        names = QUESTIONS.get(store["type"], ())
+        example = ", ".join(f"{name}: ..." for name in names)
+        variable = f"{_CREDENTIALS} to {{{example}}}, or to the word role"
+        answers = self._interview.ask_for(names, f"for {store.label}", "the nodes have their own role", variable)
+        return store.without(CREDENTIALS).merge(clean_secrets(answers))
+
+    def check(self, store: StoreSpec, cluster: Cluster) -> StoreSpec:
+        """Return a store with the options that its service needs."""
+        if store.is_directory:
+            _check_directory(store["path"])
+            open_store(store)
+            return store
+        try:
+            return self._check_bucket(store, cluster)
+        except StoreError as error:
+            if not is_refusal(error):
+                raise
+            raise ProtectionError(
+                f"{error} To enter other credentials, add -e {_CREDENTIALS}=ask, or set that variable."
+            ) from error
+
+    def _check_bucket(self, store: StoreSpec, cluster: Cluster) -> StoreSpec:
+        if store["type"] == "s3":
+            seal_key = cluster.seal_options.get("kms_key_id", "?") if cluster.seal_type == "awskms" else ""
+            in_use = [dict(one) for one in self._installed + self._own if store.find_in([one])]
+            store = StoreSpec(buckets.prepare_bucket(dict(store), seal_key, in_use, self._run.say))
+        else:
+            buckets.check_lock(dict(store))
+        opened = open_store(store)
+        if store.has_credentials:
+            opened.list_snapshots()
+        return store
+
+    def recall_kit_key(self, store: StoreSpec) -> Options:
+        """Return the kit's own key if it belongs to this store, or {}."""
+        is_first = store.find_in(self.in_kit[:1])
+        return dict(self._run.kit.get(KIT_KEY) or {}) if is_first else {}
+
+    def find_kit_key(self, stores: Sequence[StoreSpec]) -> Options:
+        """Return the credentials with which the kit reads the first store, or {} for the agent's. Test them."""
+        store, given = stores[0], self._run.settings.kit_key
+        if store.is_directory:
+            return {}
+        # In a kit, Ansible has read this variable from the kit. It is then no answer for another store.
+        is_from_kit = self._run.is_in_kit and given == self._run.kit.get(KIT_KEY)
+        if given is None or is_from_kit:
+            given = self.recall_kit_key(store)
+        elif given == "ask":
+            names, subject = QUESTIONS[store["type"]], f"with which the kit reads {store.label}"
+            given = self._interview.ask_for(names, subject, "the kit may have the agent's key", KIT_KEY)
+        if not given:
+            return {}
+        _check_credentials(given, store, f"{KIT_KEY} must be the word ask, or a dictionary")
+        key = clean_secrets(given)
+        self._interview.secrets += key.values()
+        try:
+            open_store(store.merge(key)).list_snapshots()
+        except StoreError as error:
+            raise ProtectionError(f"{error} This is the kit's key. To enter another, add -e {KIT_KEY}=ask.") from error
+        return key
+
+
+def _check_place(store: StoreSpec) -> None:
+    """Raise the error of `open_store` for an unknown type or a missing place, before a question names the store."""
+    required = get_type(store.get("type")).required_options
+    if not (required and all(map(store.get, required))):
+        open_store(store)
+
+
+def _check_directory(path: str) -> None:
+    if not os.path.isabs(path) or re.match(_HIDDEN_FROM_SERVICE, path):
+        raise ProtectionError(
+            f"Cannot use {path} as a store: it is a directory on the nodes, and must be an absolute path "
+            "outside of /home, /root, /tmp and /var/tmp, which the agent cannot see. Use a path such as /mnt/backups."
+        )
+
+
+def _check_credentials(value: object, store: StoreSpec, requirement: str) -> None:
+    if not (isinstance(value, Mapping) and set(value) <= set(CREDENTIALS)):
+        raise ProtectionError(f"{requirement} with {' and '.join(QUESTIONS.get(store['type'], ()))}.")

@@ -1,0 +1,126 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Describe the recovery kit that belongs to a plan."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import asdict
+
+from ....settings.declaration import Kept, Options
+from ....vault_api.connection import Connection
+from ....vault_api.own_objects import CANARY, RECOVERY
+from ...backup.recovery_kit import drop_backup_options
+from ...kit.content import Content, Request
+from ...kit.former_stores import HISTORY, extend_history
+from ...stores.spec import StoreSpec
+from ..access import Logins
+from ..destinations import storage
+from ..hosts.plans import describe_seal, list_servers
+from ..merge import select_kept
+from ..observation import LOGINS, list_escrow_stores
+from ..plan import Plan
+from ..settings import HostSettings, PodSettings, RestoreTestSettings, RunSettings
+from ..work import HostPlan
+from .saved_agent import AGENT, HEARTBEAT, KIT_KEY, POD_HEARTBEAT, SavedAgent
+
+PREVIOUS = "vault_protect_previous_auth"
+
+
+def describe_kit(plan: Plan, logins: Logins, connection: Connection, hosts: Mapping[str, HostPlan]) -> Options:
+    """Return the options of vault_recovery_kit, without the path and the password. Raises CustodesError.
+
+    Without `hosts`, the kit keeps the settings of the agents that it has.
+    """
+    run, health = plan.run, plan.cluster.health
+    variables = _list_stores(plan) | _list_access(plan, logins, connection) | _list_agent(plan, hosts)
+    kit: Options = {
+        "cluster_id": str(health.cluster_id),
+        "cluster_name": str(health.cluster_name),
+        "variables": {name: value for name, value in variables.items() if value},
+        "hosts": _list_hosts(plan),
+        "seal": plan.cluster.seal_type,
+        "url": run.admin["url"] if run.is_in_pods else "",
+        "audit_logs": list(plan.cluster.audit_logs),
+    }
+    Content(Request(**kit))
+    return kit
+
+
+def _list_hosts(plan: Plan) -> dict[str, Options]:
+    health = plan.cluster.health
+    product = {"vault_product": health.product} if health.product else {}
+    hosts = {name: server | product for name, server in list_servers(plan).items()}
+    for host in plan.run.nodes if plan.run.is_in_kit else ():
+        if host.facts["server"].get("is_in_container"):
+            # The server knows only the path in its container, which must not replace that of the inventory.
+            hosts[host.name].pop("vault_recovery_data_path", None)
+    return hosts
+
+
+def _list_stores(plan: Plan) -> Options:
+    run, answers = plan.run, plan.answers
+    stores = list(answers.stores)
+    stores[0] = stores[0].merge(answers.kit_key)
+    # Until now, the kit has had the key with which the agents write.
+    gets_own_key = bool(answers.kit_key) and not run.kit.get(KIT_KEY)
+    variables = {
+        "vault_recovery_store": [dict(storage.for_recovery(store)) for store in stores],
+        "vault_escrow_stores": [dict(store) for store in list_escrow_stores(run)],
+        "vault_recovery_rpo": run.merged["vault_rpo"],
+        KIT_KEY: answers.kit_key,
+        HISTORY: extend_history(run.kit, stores, drops_keys=gets_own_key),
+    }
+    if run.is_in_pods:
+        # No host remembers the retention, the object lock and the heartbeat of a CronJob.
+        variables["vault_protect_store"] = [dict(store.without(["age_identity"])) for store in stores]
+        variables[POD_HEARTBEAT] = plan.pod_heartbeat
+    return variables
+
+
+def _list_access(plan: Plan, logins: Logins, connection: Connection) -> Options:
+    run = plan.run
+    variables: Options = {LOGINS[role]: login for role, login in logins.items()}
+    for name in ("ca_cert", "tls_server_name", "resolve", "kubernetes"):
+        variables[f"vault_recovery_{name}"] = getattr(connection, name)
+    variables[PREVIOUS] = list(run.kit.get(PREVIOUS, ()))
+    if RECOVERY in plan.protection.missing_roles and run.kit.get(LOGINS[RECOVERY]):
+        variables[PREVIOUS].append(run.kit[LOGINS[RECOVERY]])
+    variables["vault_recovery_canaries"] = [CANARY]
+    variables["vault_secrets_node"] = describe_seal(plan.cluster, plan.cluster.server.get("seal_ca", ""))
+    if run.second or run.is_in_kit:
+        variables["vault_failover_command"] = run.settings.failover_command
+    return variables
+
+
+def _list_agent(plan: Plan, hosts: Mapping[str, HostPlan]) -> Options:
+    run = plan.run
+    saved = SavedAgent(has_key=plan.answers.stores[0].has_credentials)
+    saved.variables.update(select_kept(RunSettings, run.merged, Kept.KIT))
+    if run.is_in_pods:
+        variables = plan.answers.target.variables
+        saved.variables.update(select_kept(PodSettings, variables, ~Kept.NOWHERE))
+        return {AGENT: asdict(saved)}
+    first = run.agents[0] if hosts and run.agents else None
+    agent = hosts[first.name].agent if first else None
+    if first is None or agent is None:
+        return {name: run.kit.get(name) for name in (AGENT, HEARTBEAT)}
+    saved.variables.update(select_kept(HostSettings, run.merge_agent(first), Kept.KIT))
+    saved.variables.update(select_kept(RestoreTestSettings, run.merge_restore_test(first), Kept.KIT))
+    settings = agent.settings
+    effective = {setting.variable: getattr(settings, setting.name) for setting in settings.list_settings()}
+    saved.config.update(select_kept(HostSettings, effective, Kept.KIT_ALWAYS))
+    if not settings.objective.log:
+        del saved.config["vault_snapshot_log_keep_days"]
+    saved.stores.update({store.label: _select_backup_options(store) for store in settings.destinations})
+    heartbeat = storage.resolve(settings.heartbeat, settings.credentials)
+    # This file is lost with the host.
+    heartbeat.pop("ca_cert", None)
+    return {AGENT: asdict(saved), HEARTBEAT: heartbeat}
+
+
+def _select_backup_options(store: StoreSpec) -> Options:
+    """Without an empty retention, a store that keeps everything would get the default rules."""
+    of_recovery = drop_backup_options(storage.for_recovery(store))
+    return {"retention": {}} | dict(store.without([*of_recovery, "age_identity"]))

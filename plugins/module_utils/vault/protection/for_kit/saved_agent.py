@@ -1,0 +1,60 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The agents' settings in the kit, because a disaster takes both the hosts and the user's inventory."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, fields
+from typing import Any
+
+from ....settings.declaration import Options
+from ...stores.spec import StoreSpec
+
+AGENT, HEARTBEAT = "vault_protect_agent", "vault_protect_heartbeat"
+"""The variables of the kit. Only the second one has a secret."""
+POD_HEARTBEAT = "vault_protect_heartbeat_url"
+"""The variable of the kit that keeps the heartbeat of a CronJob, which no host remembers."""
+KIT_KEY = "vault_kit_store_credentials"
+"""The variable for the kit's own key. The kit keeps it, so that it stays and is never given to an agent."""
+_APART = {
+    "vault_rpo": "vault_recovery_rpo",
+    "vault_escrow_stores": "vault_escrow_stores",
+    "vault_failover_command": "vault_failover_command",
+}
+"""The kit's variable for each setting that is `Kept.KIT_APART`."""
+
+
+@dataclass(frozen=True)
+class SavedAgent:
+    """The content of AGENT. It has no credential.
+
+    Attributes:
+        variables: the settings that are `Kept.KIT`.
+        config: those that are `Kept.KIT_ALWAYS`.
+        stores: the options that only a backup uses, such as the retention, by the label of the store.
+        has_key: whether the agent has credentials for the first store, instead of its host's role.
+    """
+
+    variables: Options = field(default_factory=dict)
+    config: Options = field(default_factory=dict)
+    stores: dict[str, Options] = field(default_factory=dict)
+    has_key: bool = True
+
+    @classmethod
+    def from_kit(cls, kit: Mapping[str, Any]) -> SavedAgent:
+        """Return the settings, which are empty for a kit without them."""
+        saved = kit.get(AGENT, {})
+        return cls(**{one.name: saved[one.name] for one in fields(cls) if one.name in saved})
+
+    def complete(self, store: StoreSpec) -> StoreSpec:
+        """Return a store of the kit as the agent has used it."""
+        return store.merge(self.stores.get(store.label, {}))
+
+
+def read_variables(kit: Mapping[str, Any]) -> Options:
+    """Return the variables of the earlier runs that a kit keeps."""
+    saved = SavedAgent.from_kit(kit)
+    apart = {variable: kit[name] for variable, name in _APART.items() if name in kit}
+    return saved.variables | saved.config | apart

@@ -1,0 +1,369 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that Vault and systemd validate the files of a Vault server before they are written."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Sequence
+from pathlib import Path
+
+import pytest
+import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.files import (
+    STAGE,
+    Account,
+    Certificate,
+    DesiredState,
+    Directory,
+    Outcome,
+    ServerFiles,
+    TextFile,
+    account,
+    parse_mode,
+    parse_problems,
+)
+
+KEY = "-----BEGIN PRIVATE KEY-----\ns3cret-key\n"
+SECRET = 'AWS_SECRET_ACCESS_KEY="s3cret"\n'
+DIAGNOSE_OUTPUT = """\
+[ success ] Parse Configuration
+[ warning ] \x1b[33mCheck HCP link: failure ] HCP link: HCP link check will not run\x1b[0m
+[ \x1b[31mfailure ] Create Vault Server Configuration Seals: error encrypting: NotFoundException.\x1b[0m
+Unknown or unsupported field lisstener found in configuration at STAGE/vault.hcl:3:1
+"""
+
+
+class Host:
+    """Simulate a host in a directory, with configurable results of Vault and systemd."""
+
+    def __init__(self, root: Path) -> None:
+        self.root = root
+        self.diagnosed = (0, "", "")
+        self.verified = (0, "", "")
+        self.commands: list[list[str]] = []
+        self.staged: dict[str, tuple[str, int]] = {}
+        (root / "vault").touch()
+        self.user = Account("vault", os.geteuid(), os.getegid())
+
+    def path(self, name: str) -> str:
+        return str(self.root / name)
+
+    def run(self, command: Sequence[str]) -> tuple[int, str, str]:
+        self.commands.append(list(command))
+        if command[0] == "systemd-analyze":
+            assert Path(command[-1]).read_text() == "[Unit]\n"
+            return self.verified
+        stage = Path(command[-1].removeprefix("-config=")).parent
+        self.staged = {
+            file.name: (file.read_text() if file.is_file() else "", stat.S_IMODE(file.stat().st_mode))
+            for file in stage.iterdir()
+        }
+        code, out, err = self.diagnosed
+        return code, out.replace("STAGE", str(stage)), err
+
+    def files(self, *, check: bool = False, **overrides: str) -> ServerFiles:
+        directories = [Directory(self.path("etc"), 0o755, False), Directory(self.path("etc/tls"), 0o750, False)]
+        certificates = [
+            Certificate("ca.pem", self.path("etc/ca.pem"), overrides.get("ca", "authority\n"), 0o644),
+            Certificate("server.key", self.path("etc/tls/server.key"), overrides.get("key", KEY), 0o640),
+        ]
+        if chain := overrides.get("chain"):
+            certificates.append(Certificate("server.pem", self.path("etc/tls/server.pem"), chain, 0o640))
+        desired = DesiredState(
+            program=self.path("vault"),
+            user=self.user,
+            directories=[*directories, Directory(self.path("data"), 0o700, True)],
+            certificates=certificates,
+            environment=TextFile(self.path("etc/vault.env"), SECRET),
+            config=TextFile(self.path("etc/vault.hcl"), overrides.get("config", "ui = false\n")),
+            validation_config=f'path = "{STAGE}/data"\n',
+            unit=TextFile(self.path("vault.service"), "[Unit]\n"),
+            backup_directory=overrides.get("backups", ""),
+        )
+        return ServerFiles(desired, self.run, (os.geteuid(), os.getegid()), check=check)
+
+    def apply(self, *, check: bool = False, **overrides: str) -> Outcome:
+        return self.files(check=check, **overrides).apply()
+
+    def tree(self) -> dict[str, int]:
+        paths = sorted(path for path in self.root.rglob("*") if path.name != "vault")
+        return {str(path.relative_to(self.root)): stat.S_IMODE(path.stat().st_mode) for path in paths}
+
+
+@pytest.fixture
+def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
+    (tmp_path / "tmp").mkdir()
+    (tmp_path / "host").mkdir()
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "tmp"))
+    return Host(tmp_path / "host")
+
+
+def get_changed_paths(host: Host, outcome: Outcome) -> list[str]:
+    return [os.path.relpath(path, host.root) for path in outcome.changed]
+
+
+MANAGED_PATHS = ["etc", "etc/tls", "data", "etc/ca.pem", "etc/tls/server.key", "etc/vault.env", "etc/vault.hcl"]
+
+
+def test_check_mode_predicts_the_changes_and_a_second_run_changes_nothing(host: Host) -> None:
+    predicted = host.apply(check=True)
+    assert host.tree() == {}
+    result = host.apply()
+    assert predicted == result
+    assert get_changed_paths(host, result) == [*MANAGED_PATHS, "vault.service"]
+    assert host.tree() == {
+        "data": 0o700,
+        "etc": 0o755,
+        "etc/ca.pem": 0o644,
+        "etc/tls": 0o750,
+        "etc/tls/server.key": 0o640,
+        "etc/vault.env": 0o600,
+        "etc/vault.hcl": 0o640,
+        "vault.service": 0o644,
+    }
+    for check in (True, False):
+        assert host.apply(check=check) == Outcome([], [])
+
+
+def test_vault_validates_all_files_as_its_user_and_leaves_no_copies(host: Host) -> None:
+    host.apply(check=True)
+    assert {name: mode for name, (_text, mode) in host.staged.items()} == {
+        "data": 0o700,
+        "ca.pem": 0o640,
+        "server.key": 0o640,
+        "vault.hcl": 0o640,
+        "vault.env": 0o600,
+    }
+    (diagnose, verify) = host.commands
+    stage = str(Path(verify[-1]).parent)
+    assert host.staged["vault.hcl"][0] == f'path = "{stage}/data"\n'
+    assert host.staged["vault.env"][0] == SECRET
+    assert {"--uid=vault", f"--property=EnvironmentFile={stage}/vault.env"} <= set(diagnose)
+    assert diagnose[diagnose.index("--") + 1 :][:3] == [host.path("vault"), "operator", "diagnose"]
+    assert "s3cret" not in str(host.commands)
+    assert list((host.root.parent / "tmp").iterdir()) == []
+
+
+def test_validates_an_unchanged_config_because_the_binary_may_be_new(host: Host) -> None:
+    host.apply()
+    host.commands.clear()
+    host.apply()
+    assert [command[0] for command in host.commands] == ["systemd-run"]
+
+
+@pytest.mark.parametrize(("code", "out"), [(1, DIAGNOSE_OUTPUT), (0, DIAGNOSE_OUTPUT), (2, DIAGNOSE_OUTPUT)])
+def test_does_not_write_a_configuration_that_vault_refuses(host: Host, code: int, out: str) -> None:
+    host.apply()
+    before = host.tree()
+    host.diagnosed = (code, out, "")
+    with pytest.raises(VaultConfigError) as caught:
+        host.apply(config="ui = true\n", key="another key\n")
+    assert str(caught.value) == (
+        f"The server rejected the new configuration {host.path('etc/vault.hcl')}: [ failure ] Create Vault Server "
+        "Configuration Seals: error encrypting: NotFoundException; Unknown or unsupported field lisstener found in "
+        "configuration at STAGE/vault.hcl:3:1. The current configuration was not touched."
+    )
+    assert host.tree() == before
+    assert (host.root / "etc/vault.hcl").read_text() == "ui = false\n"
+    assert list((host.root.parent / "tmp").iterdir()) == []
+
+
+def test_error_has_the_output_of_vault_if_no_check_failed(host: Host) -> None:
+    host.diagnosed = (127, "", "vault: cannot execute binary file\n")
+    with pytest.raises(
+        VaultConfigError, match=r"vault.hcl: vault: cannot execute binary file\. The current configuration"
+    ):
+        host.apply()
+
+
+def test_keeps_a_private_copy_of_each_replaced_file(host, tmp_path):
+    backups = tmp_path / "backups"
+    host.apply(backups=str(backups))
+    host.apply(backups=str(backups), config="ui = true\n", check=True)
+    assert not backups.exists()
+    host.apply(backups=str(backups), config="ui = true\n", key="another key\n")
+    (directory,) = backups.iterdir()
+    assert {file.read_text() for file in directory.iterdir()} == {"ui = false\n", KEY}
+    assert {stat.S_IMODE(path.stat().st_mode) for path in (directory, *directory.iterdir())} == {0o700, 0o600}
+
+
+def test_checks_the_leaf_of_a_chain_and_installs_the_whole_chain(host):
+    leaf, issuer = (f"-----BEGIN CERTIFICATE-----\n{name}\n-----END CERTIFICATE-----\n" for name in ("leaf", "issuer"))
+    host.apply(chain=leaf + issuer, ca=leaf + issuer)
+    assert (host.staged["server.pem"][0], host.staged["ca.pem"][0]) == (leaf, leaf + issuer)
+    assert (host.root / "etc/tls/server.pem").read_text() == leaf + issuer
+
+
+def test_accepts_a_chain_on_the_host_without_its_root_but_no_other_failure(host):
+    failure = (
+        "[ failure ] Check Listener TLS: 127.0.0.1:0: Failed to verify intermediate certificate: x509: certificate "
+        "signed by unknown authority.\n"
+    )
+    host.diagnosed = (1, failure + "[ failure ] Create Listeners: private key does not match public key\n", "")
+    with pytest.raises(VaultConfigError, match="does not match"):
+        host.apply()
+    host.diagnosed = (1, failure, "")
+    assert host.apply().changed
+
+
+def test_accepts_warnings(host: Host) -> None:
+    host.diagnosed = (2, "[ warning ] Check Raft Directory: a directory\n", "")
+    assert host.apply().changed
+
+
+def test_does_not_write_a_unit_that_systemd_refuses(host: Host) -> None:
+    host.verified = (1, "", "vault.service: Unknown key")
+    with pytest.raises(VaultConfigError, match=r"systemd rejected the new unit: .*Unknown key Nothing was changed"):
+        host.apply()
+    assert host.tree() == {}
+
+
+@pytest.mark.parametrize("absent", ["program", "user"])
+def test_check_mode_skips_the_validation_before_the_installation(host: Host, absent: str) -> None:
+    if absent == "program":
+        (host.root / "vault").unlink()
+    else:
+        host.user = Account("vault", -1, -1)
+    assert get_changed_paths(host, host.apply(check=True)) == [*MANAGED_PATHS, "vault.service"]
+    assert host.commands == []
+
+
+def test_diff_hides_secrets(host: Host) -> None:
+    host.apply()
+    result = host.apply(check=True, config="ui = true\n", key="another key\n")
+    assert get_changed_paths(host, result) == ["etc/tls/server.key", "etc/vault.hcl"]
+    assert [(diff["before"], diff["after"]) for diff in result.diff] == [
+        ("(hidden)\n", "(hidden)\nnew\n"),
+        ("ui = false\n", "ui = true\n"),
+    ]
+
+
+def test_diff_omits_a_configuration_that_the_role_did_not_write(host: Host) -> None:
+    host.apply(config='storage "postgresql" { connection_url = "postgres://vault:s3cret@db" }\n')
+    managed = "# Managed by Ansible (role custodes.security_dr.vault_server).\nui = true\n"
+    (diff,) = host.apply(check=True, config=managed).diff
+    assert "not shown" in diff["before"]
+    assert diff["after"] == managed
+
+
+def test_corrects_modes(host: Host) -> None:
+    host.apply()
+    (host.root / "data").chmod(0o755)
+    (host.root / "etc/vault.env").chmod(0o644)
+    assert get_changed_paths(host, host.apply()) == ["data", "etc/vault.env"]
+    assert (host.tree()["data"], host.tree()["etc/vault.env"]) == (0o700, 0o600)
+
+
+def test_refuses_a_link_instead_of_a_directory(host: Host, tmp_path: Path) -> None:
+    (tmp_path / "elsewhere").mkdir(mode=0o711)
+    (host.root / "data").symlink_to(tmp_path / "elsewhere")
+    with pytest.raises(VaultConfigError, match=f"Cannot create the directory {host.path('data')}: "):
+        host.apply()
+    assert stat.S_IMODE((tmp_path / "elsewhere").stat().st_mode) == 0o711
+
+
+@pytest.mark.parametrize("changed", ["vault", "etc/vault.env", "etc/vault.hcl", "vault.service"])
+def test_detects_changes_since_the_start_of_vault(host: Host, changed: str) -> None:
+    files = host.files()
+    files.apply()
+    started_file, file = host.root / "started", host.root / changed
+    assert files.newer_than(str(started_file)), "Vault was never started"
+    started_file.touch()
+    latest_ctime = max(path.stat().st_ctime for path in host.root.rglob("*"))
+    os.utime(started_file, (latest_ctime, latest_ctime))
+    assert not files.newer_than(str(started_file))
+    while file.stat().st_ctime <= latest_ctime:
+        file.chmod(stat.S_IMODE(file.stat().st_mode))
+    assert files.newer_than(str(started_file))
+
+
+def test_ignores_a_start_time_that_the_vault_user_can_change(host: Host) -> None:
+    files = host.files()
+    files.apply()
+    started_file = host.root / "started"
+    started_file.touch()
+    os.utime(started_file, (2**31, 2**31))
+    assert not files.newer_than(str(started_file))
+    files._root = (os.geteuid() + 1, 0)
+    assert files.newer_than(str(started_file))
+
+
+def test_private_key_is_not_written_to_a_public_file(host: Host) -> None:
+    with pytest.raises(VaultConfigError, match=r"ca\.pem: the content includes a private key"):
+        host.apply(ca=f"authority\n{KEY}")
+    assert host.tree() == {}
+
+
+def test_unit_records_the_start_time_as_root() -> None:
+    role = Path(__file__).resolve().parents[5] / "roles/vault_server"
+    unit = (role / "templates/vault.service.j2").read_text()
+    started_file = yaml.safe_load((role / "vars/main.yml").read_text())["__vault_server_started_file"]
+    assert "ExecStartPre=+/usr/bin/touch {{ __vault_server_started_file }}\n" in unit
+    assert Path(started_file).parent == Path("/run")
+
+
+def test_new_certificates_do_not_require_a_restart(host: Host) -> None:
+    files = host.files()
+    files.apply()
+    started_file = host.root / "started"
+    started_file.touch()
+    now = max(path.stat().st_ctime for path in host.root.rglob("*")) + 10
+    os.utime(started_file, (now, now))
+    host.apply(key="another key\n")
+    assert not files.newer_than(str(started_file))
+
+
+@pytest.mark.parametrize(("mode", "bits"), [("0640", 0o640), ("755", 0o755)])
+def test_reads_octal_modes(mode: str, bits: int) -> None:
+    assert parse_mode(mode) == bits
+
+
+@pytest.mark.parametrize("mode", ["", "u=rw", "0999", "4755", "-1", "0o640"])
+def test_refuses_invalid_modes(mode: str) -> None:
+    with pytest.raises(VaultConfigError, match="Use octal digits"):
+        parse_mode(mode)
+
+
+def test_missing_account_fails_except_in_check_mode() -> None:
+    assert account("no-such-user", check=True) == Account("no-such-user", -1, -1)
+    with pytest.raises(VaultConfigError, match="The user no-such-user or the group no-such-user does not exist"):
+        account("no-such-user")
+
+
+def test_valid_configuration_has_no_problems() -> None:
+    assert parse_problems("[ success ] Parse Configuration\n[ warning ] HCP link: failure ] HCP link: x\n") == []
+
+
+def test_error_hides_the_values_of_the_environment(host: Host) -> None:
+    host.diagnosed = (1, "", 'parse "u:a "s3cret@proxy": invalid userinfo')
+    files = host.files()
+    files._desired = files._desired._replace(environment=TextFile(host.path("env"), 'A="u:a \\"s3cret@proxy"\n'))
+    with pytest.raises(VaultConfigError, match=r'parse "\(hidden\)": invalid'):
+        files.apply()
+
+
+def test_private_directory_with_other_files_is_not_opened(host: Host) -> None:
+    (host.root / "etc").mkdir(0o750)
+    (other := host.root / "etc/gcp.json").touch()
+    other.chmod(0o644)
+    with pytest.raises(VaultConfigError, match=r"every user could then read 'gcp\.json'"):
+        host.apply()
+    other.chmod(0o640)
+    host.apply()
+
+
+def test_file_that_is_replaced_during_the_validation_is_written_again(host: Host) -> None:
+    host.apply()
+    files, environment = host.files(), host.root / "etc/vault.env"
+
+    def replace_environment(_command: Sequence[str]) -> tuple[int, str, str]:
+        environment.write_text("LD_PRELOAD=x")
+        return 0, "", ""
+
+    files._run = replace_environment
+    files.apply()
+    assert environment.read_text() == SECRET
