@@ -22,7 +22,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from ansible.parsing.vault import VaultLib, VaultSecret
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import own_objects

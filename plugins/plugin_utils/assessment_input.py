@@ -13,8 +13,8 @@ from typing import Any
 
 from ansible.template import Templar
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import (
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import VaultCipher
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
     read_kit,
     read_kit_without_secrets,
 )

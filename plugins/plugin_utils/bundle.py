@@ -134,7 +134,8 @@ def _pack_once() -> bytes:
 
 def pack() -> bytes:
     """Return a ZIP file with MODULES and their imports."""
-    files = {f"modules/{name}.py": (_PLUGINS / "modules" / f"{name}.py").read_bytes() for name in MODULES}
+    paths = [f"modules/internal/{name}.py" for name in MODULES]
+    files = {path: (_PLUGINS / path).read_bytes() for path in paths}
     with_relative_imports = b"".join(files.values()).replace(f"{PACKAGE}.module_utils".encode(), b"")
     imports = find_imports(with_relative_imports, ())
     utils = collect_files(lambda path: (_PLUGINS / "module_utils" / path).read_bytes(), imports)

@@ -12,7 +12,7 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import (
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
     read_kit_hosts,
     read_kit_without_secrets,
     read_public_variables,

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import fields, replace
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.secret_values import clean_secrets

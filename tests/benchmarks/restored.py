@@ -32,8 +32,8 @@ from lab.processes import free_port
 from lab.restored import create_login, node_options
 from lab.seed import fill
 from lab.vault import VaultCluster
+from tools.checkout import get_import_name
 
-MODULES = "ansible_collections.custodes.security_dr.plugins.modules"
 RUNS = 3
 SCRIPT = """
 cp "$SNAPSHOT" copy.snap; mkdir data; "$SERVER" server -config=config.json &> log & trap 'kill -9 $!; rm -r data' EXIT
@@ -72,7 +72,7 @@ def run_module(directory: Path, name: str, options: dict[str, Any]) -> Run:
     """Run a module without Ansible."""
     file = directory / f"{time.time_ns()}.json"
     write_private(file, json.dumps({"ANSIBLE_MODULE_ARGS": options}).encode())
-    return run([sys.executable, "-m", f"{MODULES}.{name}", str(file)], name=name, timeout=3600)
+    return run([sys.executable, "-m", get_import_name(name), str(file)], name=name, timeout=3600)
 
 
 def rescue(directory: Path, variables: dict[str, Any]) -> Run:

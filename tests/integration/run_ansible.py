@@ -27,6 +27,7 @@ import ansible_collections.custodes.security_dr as collection
 import yaml
 from ansible.module_utils.testing import patch_module_args
 from lab.pki import write_private
+from tools.checkout import get_import_name
 
 Result = dict[str, Any]
 
@@ -96,7 +97,7 @@ class Ansible:
                 keywords = {f"_ansible_{keyword}": task_spec.keywords[keyword] for keyword in ("check_mode", "no_log")}
                 stdout = io.StringIO()
                 with patch_module_args({**module_args, **keywords}), redirect_stdout(stdout), suppress(SystemExit):
-                    importlib.import_module(f"{collection.__name__}.plugins.modules.{name}").main()
+                    importlib.import_module(get_import_name(name)).main()
                 result = {"changed": False, **json.loads(stdout.getvalue())}
                 # ansible-core 2.22 sends the no_log values to the controller, which masks them and removes this key.
                 result.pop("_ansible_new_secrets", None)

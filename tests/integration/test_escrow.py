@@ -174,7 +174,7 @@ def kill_the_module(options: dict[str, Any], number: signal.Signals) -> None:
     """Start the module, and send the signal to it while an ephemeral node runs."""
     arguments = Path(options["work_directory"]).with_name("arguments.json")
     write_private(arguments, json.dumps({"ANSIBLE_MODULE_ARGS": options}).encode())
-    name = "ansible_collections.custodes.security_dr.plugins.modules.vault_escrow_snapshot"
+    name = "ansible_collections.custodes.security_dr.plugins.modules.internal.vault_escrow_snapshot"
     with subprocess.Popen([sys.executable, "-m", name, arguments], stdout=subprocess.DEVNULL) as module:
         # Until its server runs, bubblewrap does not end with a killed parent.
         work = Path(options["work_directory"])

@@ -9,19 +9,14 @@ Most other tests run modules from the checkout, where every import works.
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
-import ansible_collections.custodes.security_dr as collection
 import pytest
 from integration.run_ansible import Ansible, Task, task
+from tools.checkout import find_plugins
 from unit.planted_secrets import SECRET, plant_everywhere, read_spec
 
-PLUGINS = Path(next(iter(collection.__path__))) / "plugins"
 # Exclude modules that an action plugin of the same name implements on the controller.
-MODULES = sorted(
-    {file.stem for file in (PLUGINS / "modules").glob("*.py")}
-    - {file.stem for file in (PLUGINS / "action").glob("*.py")}
-)
+MODULES = sorted(find_plugins("modules").keys() - find_plugins("action").keys())
 VALIDATION_ERROR = (
     r"Unsupported parameters for|missing required arguments:|\S+ is \S+ but|parameters are |one of the following is"
 )

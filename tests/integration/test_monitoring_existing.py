@@ -24,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import api as client
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.plan import make_plan
-from ansible_collections.custodes.security_dr.plugins.modules._monitoring_plan import SPEC
+from ansible_collections.custodes.security_dr.plugins.modules.internal._monitoring_plan import SPEC
 from lab.alertmanager import Alertmanager
 from lab.debian import debian_program
 from lab.exporter import Exporter

@@ -44,9 +44,15 @@ class ActionModule(ActionBase):
 def replace_host_action(directory: Path, source: str) -> None:
     """Fill a collections path with links to this collection, except for the action _host_detection."""
     collection = directory / COLLECTION
-    actions = collection / "plugins" / "action"
+    actions = collection / "plugins" / "action" / "internal"
     actions.mkdir(parents=True)
-    for parent, excluded in (("", "plugins"), ("plugins", "action"), ("plugins/action", "_host_detection.py")):
+    for replaced in (
+        "plugins",
+        "plugins/action",
+        "plugins/action/internal",
+        "plugins/action/internal/_host_detection.py",
+    ):
+        parent, _slash, excluded = replaced.rpartition("/")
         for path in (ROOT / parent).iterdir():
             if path.name not in (excluded, ".venv", ".git", "__pycache__"):
                 (collection / parent / path.name).symlink_to(path)

@@ -22,8 +22,8 @@ from unittest import mock
 
 import yaml
 from ansible.parsing.vault import VaultLib, VaultSecret
-from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_step
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit
+from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_step
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening

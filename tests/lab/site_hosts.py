@@ -16,7 +16,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from ansible.errors import AnsibleConnectionFailure
-from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request, vault_site_request
+from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_request, vault_site_request
 
 from .sites import MOUNTED_CODE
 

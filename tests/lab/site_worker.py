@@ -19,7 +19,7 @@ from ansible.module_utils.testing import patch_module_args
 
 
 def run_module(name, options):
-    module = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.{name}")
+    module = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.internal.{name}")
     with tempfile.TemporaryFile("w+") as output, tempfile.TemporaryFile("w+") as errors:
 
         def call():

@@ -21,7 +21,7 @@ PYTHON = "/opt/python/bin/python3.9"
 IMPORT_ALL = """
 import importlib, pathlib, sys
 sys.path[:0] = ["/srv"]
-for file in pathlib.Path("/srv/ansible_collections/custodes/security_dr/plugins/modules").glob("*.py"):
+for file in pathlib.Path("/srv/ansible_collections/custodes/security_dr/plugins/modules").rglob("*.py"):
     print(importlib.import_module(".".join(file.with_suffix("").parts[2:])).__name__)
 """
 
@@ -38,7 +38,7 @@ def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
 
 
 def test_every_module_can_be_imported(hosts: Hosts) -> None:
-    assert len(hosts.run("host", PYTHON, "-c", IMPORT_ALL).split()) == len(list(ROOT.glob("plugins/modules/*.py")))
+    assert len(hosts.run("host", PYTHON, "-c", IMPORT_ALL).split()) == len(list(ROOT.glob("plugins/modules/**/*.py")))
 
 
 def test_host_detection_reports_an_intruder(hosts: Hosts) -> None:

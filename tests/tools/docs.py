@@ -14,6 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import yaml
 from lab.cache import cache_directory, locked
 from tools.checkout import (
     ROOT,
@@ -126,12 +127,25 @@ def _copy_pages(pages: Path) -> None:
             start_page.write("\n".join(lines))
 
 
-def copy_public_collection(collections: Path) -> None:
+def copy_public_collection(collections: Path) -> Path:
     """Copy the checkout without its private plugins, because antsibull-docs writes a page for every plugin."""
     collection = collections / "ansible_collections" / COLLECTION.replace(".", "/")
     copy_checkout(collection)
     for file in list_private_plugins(collection):
         file.unlink()
+    return collection
+
+
+def _undo_redirects(collection: Path) -> None:
+    """Move the internal modules to the names that tasks use, because antsibull-docs names a page after its file."""
+    for file in list(collection.glob("plugins/*/internal/*.py")):
+        file.rename(file.parents[1] / file.name)
+    runtime_file = collection / "meta" / "runtime.yml"
+    runtime = yaml.safe_load(runtime_file.read_text())
+    routes = runtime["plugin_routing"]["modules"]
+    kept = {name: route for name, route in routes.items() if route.get("redirect") != f"{COLLECTION}.internal.{name}"}
+    runtime["plugin_routing"] = {"modules": {name.removeprefix("internal."): route for name, route in kept.items()}}
+    runtime_file.write_text(yaml.safe_dump(runtime))
 
 
 def _generate_reference(directory: Path, env: dict[str, str]) -> None:
@@ -166,7 +180,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="custodes-docs-") as directory:
         pages, collections = Path(directory, "pages"), Path(directory, "collections")
         env = environment(collections)
-        copy_public_collection(collections)
+        _undo_redirects(copy_public_collection(collections))
         _copy_pages(pages)
         _generate_reference(pages / "collection", env)
         # Do not use the conf.py from antsibull-docs, because it downloads link inventories from other sites.

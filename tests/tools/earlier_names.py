@@ -17,7 +17,8 @@ def _read_redirects() -> dict[str, str]:
     """Return today's name of each renamed module, by its earlier name."""
     runtime = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())
     routes = runtime["plugin_routing"]["modules"]
-    return {name: route["redirect"].rpartition(".")[2] for name, route in routes.items() if "redirect" in route}
+    targets = {name: route["redirect"].rpartition(".")[2] for name, route in routes.items() if "redirect" in route}
+    return {name: target for name, target in targets.items() if target != name}
 
 
 def earlier_names() -> str:

@@ -83,7 +83,7 @@ def _list_plugin(path: str, file: Path) -> Entries:
 def list_plugins() -> Entries:
     """Yield the public plugins with their options and results. A name that begins with an underscore is private."""
     for kind, directory in PLUGINS.items():
-        for file in ROOT.glob(f"plugins/{directory}/[!_]*.py"):
+        for file in ROOT.glob(f"plugins/{directory}/**/[!_]*.py"):
             yield from _list_plugin(f"{kind}/{file.stem}", file)
 
 

@@ -49,7 +49,7 @@ GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOT
 
 def list_modules(*, building_blocks: bool) -> list[str]:
     """Return the names of the building blocks, or of the other public modules."""
-    paths = sorted((ROOT / "plugins" / "modules").glob("[!_]*.py"))
+    paths = sorted((ROOT / "plugins" / "modules").rglob("[!_]*.py"), key=lambda path: path.name)
     return [path.stem for path in paths if (BUILDING_BLOCK in path.read_text()) == building_blocks]
 
 

@@ -26,16 +26,13 @@ from unittest import mock
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import is_hidden
+from tools.checkout import find_plugins, get_import_name
 from unit.closed_port import CLOSED
 
 Spec = dict[str, dict[str, Any]]
 
 PLUGINS = Path(__file__).resolve().parents[2] / "plugins"
-MODULES = sorted(
-    {file.stem for file in (PLUGINS / "modules").glob("*.py")}
-    - {file.stem for file in (PLUGINS / "action").glob("*.py")}
-    | {"vault_cluster_info"}
-)
+MODULES = sorted(find_plugins("modules").keys() - find_plugins("action").keys() | {"vault_cluster_info"})
 SECRET = "Planted0Secret1Of2The3Test"
 ORIGIN = f"http://{CLOSED}"
 URLS = (f"http://user:{SECRET}@{CLOSED}", f"{ORIGIN}/hook/{SECRET}", f"{ORIGIN}/?q={{marker}}&k={SECRET}")
@@ -53,7 +50,7 @@ _ALSO_REQUIRED: dict[str, dict[str, Any]] = {
 
 
 def _load(name: str) -> Any:
-    return importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.{name}")
+    return importlib.import_module(get_import_name(name))
 
 
 def read_spec(name: str) -> Spec:

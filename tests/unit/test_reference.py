@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from tools import stored_formats
+from tools.checkout import find_plugins
 from tools.metric_tables import TABLES
 from tools.reference import BUILDING_BLOCK, FORMATS, METRICS, regenerate
 
@@ -55,7 +56,7 @@ def test_documented_playbooks_match_the_playbook_files() -> None:
 
 
 def test_exactly_the_modules_for_the_roles_are_marked_as_internal() -> None:
-    sources = {path.stem: path.read_text() for path in (ROOT / "plugins" / "modules").glob("*.py")}
+    sources = {name: path.read_text() for name, path in find_plugins("modules").items()}
     internal = {name for name, text in sources.items() if name.startswith("_") or BUILDING_BLOCK in text}
     marked = {name for name, text in sources.items() if "short_description: (Internal) " in text}
-    assert marked == internal
+    assert marked == internal == {path.stem for path in ROOT.glob("plugins/modules/internal/*.py")}

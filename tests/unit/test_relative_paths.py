@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.action._vault_sandboxed import settle_diff
+from ansible_collections.custodes.security_dr.plugins.action.internal._vault_sandboxed import settle_diff
 from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from jinja2 import Environment, nodes
+from tools.checkout import find_plugins
 from unit.test_task_paths import ROOT, load_tasks, walk
 
 RESOLVERS = {
@@ -98,12 +99,15 @@ def list_lookups(value):
                 yield from call.args[1:]
 
 
+ACTIONS = find_plugins("action")
+
+
 def list_controller_paths(task, is_local):
     """Yield the expressions that Ansible would resolve against the playbook's directory."""
     for key, options in task.items():
         module = key.rpartition(".")[2]
         # An action runs in the operator's directory.
-        is_module = "." in key and not (ROOT / f"plugins/action/{module}.py").exists()
+        is_module = "." in key and module not in ACTIONS
         if "." in key:
             yield from list_lookups(options)
         if module in ("include_tasks", "include_vars"):

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 import yaml
 from ansible.errors import AnsibleConnectionFailure
-from ansible_collections.custodes.security_dr.plugins.action import hidden_command
+from ansible_collections.custodes.security_dr.plugins.action.internal import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import find_inline_secrets

@@ -17,6 +17,7 @@ import pytest
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils import module as glue
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api import client as vault_client
+from tools.checkout import get_import_name
 from unit import planted_secrets
 from unit.vault_api.fake import URL, FakeVault
 
@@ -26,8 +27,8 @@ MODULES = sorted(
     path
     for prefix in ("", "_")
     for pattern in ("vault_*.py", "ca_*.py")
-    for path in (PLUGINS / "modules").glob(prefix + pattern)
-    if not (PLUGINS / "action" / path.name).exists()
+    for path in (PLUGINS / "modules").rglob(prefix + pattern)
+    if not any((PLUGINS / "action").rglob(path.name))
 )
 SECRET_OPTIONS = {
     "token",
@@ -42,7 +43,7 @@ SECRET_OPTIONS = {
 
 
 def run(name: str, capsys: pytest.CaptureFixture[str], /, **options: Any) -> dict[str, Any]:
-    module = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.{name}")
+    module = importlib.import_module(get_import_name(name))
     with patch_module_args(options), pytest.raises(SystemExit):
         module.main()
     result: dict[str, Any] = json.loads(capsys.readouterr().out)
@@ -54,7 +55,7 @@ def client(vault: FakeVault, monkeypatch: pytest.MonkeyPatch) -> FakeVault:
     """Connect every client that a module creates to the simulated Vault."""
     monkeypatch.setattr(vault_client, "VaultClient", lambda connection, token=None: vault.client(connection.url, token))
     for name in ("vault_operator_init", "vault_generate_root", "vault_unseal"):
-        module = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.{name}")
+        module = importlib.import_module(get_import_name(name))
         monkeypatch.setattr(module, "VaultClient", lambda connection, token=None: vault.client(connection.url, token))
     return vault
 
@@ -68,7 +69,7 @@ def test_every_secret_option_is_hidden(path: Path, monkeypatch: pytest.MonkeyPat
         raise SystemExit
 
     monkeypatch.setattr(glue.AnsibleModule, "__init__", capture_spec)
-    module = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.{path.stem}")
+    module = importlib.import_module(get_import_name(path.stem))
     with pytest.raises(SystemExit):
         module.main()
     for name in SECRET_OPTIONS & set(specs[0]):

@@ -23,6 +23,7 @@ from ansible.playbook.task import Task
 from ansible.plugins.action import ActionBase
 from ansible.plugins.action import __path__ as builtin_actions
 from ansible.plugins.lookup import LookupBase
+from tools.checkout import find_plugins
 
 ROOT = Path(__file__).resolve().parents[2]
 PLUGINS = ROOT / "plugins"
@@ -36,6 +37,7 @@ def python_files(*directories: str) -> list[Path]:
 
 
 MODULES = python_files("plugins/modules")
+MODULE_FILES = find_plugins("modules")
 MODULE_UTILS = python_files("plugins/module_utils")
 PLAYBOOKS = sorted(path for path in (ROOT / "playbooks").glob("*.yml") if not path.is_symlink())
 
@@ -113,7 +115,7 @@ def tasks(entries: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
 
 def module_exists(name: str) -> bool:
     if name.startswith(f"{COLLECTION}."):
-        return (PLUGINS / "modules" / f"{name.removeprefix(f'{COLLECTION}.')}.py").is_file()
+        return name.removeprefix(f"{COLLECTION}.") in MODULE_FILES
     if name.startswith("ansible.builtin."):
         short_name = name.removeprefix("ansible.builtin.")
         return any(Path(directory, f"{short_name}.py").is_file() for directory in [*builtin_modules, *builtin_actions])
@@ -188,7 +190,7 @@ def test_examples_are_valid_tasks(module: Path) -> None:
         assert module_exists(name), f"{name} does not exist, or is not a fully qualified name"
         used_modules.add(name)
         if name.startswith(f"{COLLECTION}."):
-            known_options = get_documented_options(PLUGINS / "modules" / f"{name.rpartition('.')[2]}.py")
+            known_options = get_documented_options(MODULE_FILES[name.rpartition(".")[2]])
             task_options = task[name] or {}
             accepted = set(known_options) | {
                 alias for option in known_options.values() for alias in option.get("aliases", [])
@@ -346,9 +348,16 @@ def test_each_private_module_of_a_task_has_an_action() -> None:
     """See the comment in meta/runtime.yml."""
     text = "".join(file.read_text() for name in ("roles", "playbooks") for file in (ROOT / name).rglob("*.yml"))
     routing = yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["plugin_routing"]["modules"]
-    actions = {file.stem for file in ROOT.glob("plugins/action/*.py")}
-    actions |= {name for name, route in routing.items() if "action_plugin" in route}
+    actions = set(find_plugins("action"))
+    actions |= {name.removeprefix("internal.") for name, route in routing.items() if "action_plugin" in route}
     assert set(re.findall(r"custodes\.security_dr\.(_\w+):", text)) - actions == set()
+
+
+@pytest.mark.parametrize("kind", ["modules", "action"])
+def test_each_internal_plugin_has_a_redirect(kind: str) -> None:
+    routing = yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["plugin_routing"][kind]
+    redirects = {name for name, route in routing.items() if route.get("redirect") == f"{COLLECTION}.internal.{name}"}
+    assert redirects == {path.stem for path in python_files(f"plugins/{kind}/internal")}
 
 
 @pytest.mark.slow

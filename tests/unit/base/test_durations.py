@@ -9,7 +9,7 @@ import re
 import pytest
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.filter.duration import duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base import durations, settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, RecoveryError

@@ -7,7 +7,7 @@ from datetime import datetime
 from functools import partial
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.drill_record import _verify
+from ansible_collections.custodes.security_dr.plugins.action.internal.drill_record import _verify
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import backups, chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.coverage import PART_LABELS
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.data_loss import judge_loss

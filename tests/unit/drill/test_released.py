@@ -20,7 +20,7 @@ from unittest.mock import Mock
 
 import jsonschema
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action import drill_record
+from ansible_collections.custodes.security_dr.plugins.action.internal import drill_record
 from ansible_collections.custodes.security_dr.plugins.filter.drill_cluster_state import drill_cluster_state
 from ansible_collections.custodes.security_dr.plugins.filter.drill_told import drill_told
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError

@@ -14,6 +14,7 @@ import pytest
 import yaml
 from ansible.module_utils.testing import patch_module_args
 from ansible.plugins.action import ActionBase
+from tools.checkout import get_import_name
 from unit.vault_api.fake import URL
 
 PACKAGE = "ansible_collections.custodes.security_dr.plugins.modules"
@@ -36,7 +37,7 @@ class Runner:
     """
 
     def __init__(self, capsys: pytest.CaptureFixture[str], name: str, **options: Any) -> None:
-        self.module = importlib.import_module(f"{PACKAGE}.{name}")
+        self.module = importlib.import_module(get_import_name(name))
         self.options = options
         self.output = ""
         self._capsys = capsys

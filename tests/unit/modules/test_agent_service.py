@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.modules import agent_service
+from ansible_collections.custodes.security_dr.plugins.modules.internal import agent_service
 from unit.modules.runner import Runner
 from unit.services.fake_host import CONFIG, CREDENTIALS, SERVICE, UNITS, FakeHost
 

@@ -12,6 +12,7 @@ import pytest
 import yaml
 from ansible.errors import AnsibleActionFail
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import ansible_core
+from tools.checkout import find_plugins, get_import_name
 
 ROOT = Path(__file__).parents[3]
 
@@ -19,8 +20,8 @@ ROOT = Path(__file__).parents[3]
 @pytest.mark.parametrize("version", ["2.9.27", "2.15.13rc1"])
 def test_each_action_refuses_a_simulated_older_version(version, monkeypatch):
     monkeypatch.setattr(ansible_core, "__version__", version)
-    for file in ROOT.glob("plugins/action/*.py"):
-        plugin = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.action.{file.stem}")
+    for name in find_plugins("action"):
+        plugin = importlib.import_module(get_import_name(name, "action"))
         with pytest.raises(AnsibleActionFail, match=rf"needs ansible-core 2\.16 or newer, so upgrade from {version}"):
             plugin.ActionModule(None, None, None, None, None).run()
 

@@ -22,8 +22,9 @@ from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.module_options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
+from tools.checkout import find_plugins, get_import_name
 
-MODULES = sorted(path.stem for path in Path(next(iter(collection.__path__)), "plugins/modules").glob("*.py"))
+MODULES = list(find_plugins("modules"))
 
 
 class StoppedError(Exception):
@@ -33,7 +34,7 @@ class StoppedError(Exception):
 @cache
 def get_argument_spec(name: str) -> Mapping[str, Mapping[str, Any]]:
     """Return the argument spec of a module, or an empty one if an action plugin runs the module."""
-    module = importlib.import_module(f"{collection.__name__}.plugins.modules.{name}")
+    module = importlib.import_module(get_import_name(name))
     # Only their actions call these two modules, which must start about as fast as ping.
     if not hasattr(module, "main") or name in ("_bundled", "_host_detection"):
         return {}

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action import linear_strategy
+from ansible_collections.custodes.security_dr.plugins.action.internal import linear_strategy
 
 
 def run_task(strategy: str, hosts: list[str], remaining: list[str]) -> dict[str, Any]:

@@ -27,7 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils import module
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import AUTH_OPTIONS
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import SOURCES
-from tools.checkout import role_defaults
+from tools.checkout import get_import_name, role_defaults
 from unit.modules.runner import PACKAGE, Spec, accepted_options, documented_options
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -36,8 +36,8 @@ MODULES = sorted(
     path.stem
     for prefix in ("", "_")
     for pattern in ("vault_*.py", "ca_*.py", "alert*_alert*.py", "alert_*.py", "prometheus_*.py")
-    for path in (ROOT / "plugins" / "modules").glob(prefix + pattern)
-    if not (ROOT / "plugins" / "action" / path.name).exists()
+    for path in (ROOT / "plugins" / "modules").rglob(prefix + pattern)
+    if not any((ROOT / "plugins" / "action").rglob(path.name))
 )
 FRAGMENTS = {
     "custodes.security_dr.connection": connection.ModuleDocFragment.DOCUMENTATION,
@@ -78,7 +78,7 @@ def test_modules_document_their_options(name: str, monkeypatch: pytest.MonkeyPat
         raise SystemExit
 
     monkeypatch.setattr(AnsibleModule, "__init__", capture_spec)
-    module = importlib.import_module(f"{PACKAGE}.{name}")
+    module = importlib.import_module(get_import_name(name))
     with pytest.raises(SystemExit):
         module.main()
     fragments = yaml.safe_load(module.DOCUMENTATION)["extends_documentation_fragment"]

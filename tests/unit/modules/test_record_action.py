@@ -12,11 +12,11 @@ from typing import Any
 
 import pytest
 from ansible.errors import AnsibleActionFail
-from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_record
+from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import journal as journals
-from ansible_collections.custodes.security_dr.plugins.modules import vault_recovery_record as documented
+from ansible_collections.custodes.security_dr.plugins.modules.internal import vault_recovery_record as documented
 from unit.modules.runner import accepted_options, documented_options, validated_spec
 
 NODES = ["https://vault-1:8200"]

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.delivery import DeliveryTest
-from ansible_collections.custodes.security_dr.plugins.modules import alertmanager_delivery_test
+from ansible_collections.custodes.security_dr.plugins.modules.internal import alertmanager_delivery_test
 
 WEBHOOK, SLACK = 'integration="webhook"', 'integration="slack"'
 COUNTERS = ("notifications", "notifications_failed", "notification_requests", "notification_requests_failed")

@@ -11,10 +11,10 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action import host_detection_summary as plugin
+from ansible_collections.custodes.security_dr.plugins.action.internal import host_detection_summary as plugin
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout as summary
-from ansible_collections.custodes.security_dr.plugins.modules import host_detection_summary as documented
+from ansible_collections.custodes.security_dr.plugins.modules.internal import host_detection_summary as documented
 from unit.modules.runner import accepted_options, documented_options, validated_spec
 
 NOW = datetime(2026, 3, 1, 10, 0, tzinfo=timezone.utc)

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import disk
-from ansible_collections.custodes.security_dr.plugins.modules import fluent_bit_config
+from ansible_collections.custodes.security_dr.plugins.modules.internal import fluent_bit_config
 from unit.modules.runner import Runner
 
 RELEASED = Path(__file__).parents[3] / "released"

@@ -7,7 +7,7 @@ from dataclasses import asdict
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.questions import ask_for_token

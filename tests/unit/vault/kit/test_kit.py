@@ -20,8 +20,11 @@ from ansible.parsing.vault import VaultSecret
 from ansible.plugins.filter import encryption
 from ansible.plugins.loader import connection_loader
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT, read_hosts
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import ROOT, read_hosts
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
+    read_kit,
+    read_kit_hosts,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import directory as kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import (

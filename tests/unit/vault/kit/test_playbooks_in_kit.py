@@ -9,7 +9,7 @@ import sys
 import time
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import ROOT
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import ROOT
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import (
     describe_kit,
     write_kit_record,

@@ -11,7 +11,10 @@ import json
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit, read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
+    read_kit,
+    read_kit_hosts,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import NewerFormatError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_datetime
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import restore_note

@@ -7,7 +7,7 @@ from dataclasses import asdict
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action import _vault_protection_summary as action
+from ansible_collections.custodes.security_dr.plugins.action.internal import _vault_protection_summary as action
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Level
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.proving.proof import Verdict

@@ -6,7 +6,7 @@
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action import _vault_proof, _vault_sandbox
+from ansible_collections.custodes.security_dr.plugins.action.internal import _vault_proof, _vault_sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 
 PYTHON = {"version": "3.11.2", "machine": "x86_64", "glibc": "2.36", "packages": {}}

@@ -9,7 +9,7 @@ import json
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action._vault_agent_step import ActionModule
+from ansible_collections.custodes.security_dr.plugins.action.internal._vault_agent_step import ActionModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.hosts.restore_test import (
     specify_for_role,
 )

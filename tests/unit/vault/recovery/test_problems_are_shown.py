@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request
+from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import end_steps as end
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import vote_steps

@@ -6,8 +6,11 @@
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action._vault_sandboxed import settle_diff
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import ActionModule, read_settings
+from ansible_collections.custodes.security_dr.plugins.action.internal._vault_sandboxed import settle_diff
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import (
+    ActionModule,
+    read_settings,
+)
 from ansible_collections.custodes.security_dr.plugins.filter.snapshot_source import snapshot_source
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Kind

@@ -4,7 +4,7 @@
 """Test how a recovery reads and checks its variables."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
 from unit.planted_secrets import SECRET

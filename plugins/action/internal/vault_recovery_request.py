@@ -14,7 +14,7 @@ from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action import hidden_command
+from ansible_collections.custodes.security_dr.plugins.action.internal import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import early_packages
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action

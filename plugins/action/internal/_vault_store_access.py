@@ -13,7 +13,7 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import is_outside_store
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import is_outside_store
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, StoreError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.store_access import VARIABLE, StoreAccess

@@ -83,7 +83,7 @@ def main() -> None:
         sys.meta_path.insert(0, importer)
         # Imports leave no garbage, so the collector would search their objects in vain, also at the exit.
         gc.disable()
-        other = importlib.import_module(f"{PACKAGE}.modules.{name}")
+        other = importlib.import_module(f"{PACKAGE}.modules.internal.{name}")
         gc.freeze()
         gc.enable()
         other.main()

@@ -12,8 +12,8 @@ from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action import vault_recovery_request
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
+from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_request
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import (
     hide_secrets,

@@ -35,7 +35,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "url": {"type": "str", "default": ""},
     "audit_logs": {"type": "list", "elements": "str", "default": []},
 }
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 
 
 class VaultCipher:

@@ -11,7 +11,7 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_step import read_settings
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError

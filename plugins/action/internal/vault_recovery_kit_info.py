@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit import VaultCipher
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit import VaultCipher
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import secrets as kit_secrets

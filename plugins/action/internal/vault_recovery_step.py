@@ -18,7 +18,7 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_kit_info import read_kit_hosts
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
@@ -72,7 +72,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
 
 if TYPE_CHECKING:
-    from ..plugin_utils.current_kit import CurrentKit
+    from ...plugin_utils.current_kit import CurrentKit
 
 SPEC: dict[str, dict[str, Any]] = {
     "options": {"type": "dict", "required": True},
@@ -166,7 +166,7 @@ class ActionModule(Action):
 
     def _open_kit(self, variables: Mapping[str, Any], directory: str = "") -> CurrentKit:
         # Ansible compiles each import in every run, and few recoveries need the code of protect_vault.
-        from ..plugin_utils.current_kit import CurrentKit  # noqa: PLC0415
+        from ...plugin_utils.current_kit import CurrentKit  # noqa: PLC0415
 
         return CurrentKit(self._templar, variables, directory)
 
@@ -206,7 +206,7 @@ def _register_secrets(settings: Settings) -> None:
 
 
 def _check_cronjob(context: Context) -> tuple[bool | None, str]:
-    from ..module_utils.vault.protection.pods.check import check_cronjob  # noqa: PLC0415 - see _open_kit
+    from ...module_utils.vault.protection.pods.check import check_cronjob  # noqa: PLC0415 - see _open_kit
 
     kit, saved = context.inventory.kit, None
     # The kit only knows whether the CronJob is in another namespace.

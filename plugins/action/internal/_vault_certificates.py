@@ -15,7 +15,7 @@ from uuid import uuid4
 from ansible import constants
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.action.vault_recovery_request import explain
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_request import explain
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
