@@ -81,7 +81,8 @@ plugin_routing:
     vault_unseal:
       action_plugin: custodes.security_dr.internal._piped_options
     # Deprecated.
-    internal.disk_space_info:
+    disk_space_info:
+      redirect: custodes.security_dr.internal.disk_space_info
       deprecation:
         removal_date: "9999-12-31"
         warning_text: Use the fact ansible_facts.mounts.
@@ -181,8 +182,6 @@ plugin_routing:
       redirect: custodes.security_dr.internal.configuration_archive
     configuration_snapshot:
       redirect: custodes.security_dr.internal.configuration_snapshot
-    disk_space_info:
-      redirect: custodes.security_dr.internal.disk_space_info
     drill_fault:
       redirect: custodes.security_dr.internal.drill_fault
     drill_part:

@@ -46,7 +46,7 @@ BUCKET = "backup"
 
 BACKUP_SCRIPT = """
 import json, sys
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
 report = run_job(json.load(open(sys.argv[1])), {})
 print(json.dumps(report.to_dict()))
 """

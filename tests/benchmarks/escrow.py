@@ -22,7 +22,7 @@ RUNS = 3
 COMBINE = """
 import sys
 from pathlib import Path
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.combination import Keys, combine
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.combination import Keys, combine
 source, escrow, dest = map(Path, sys.argv[2:])
 combine(source, sys.argv[1], Keys.read_file(escrow), dest)
 """

@@ -38,8 +38,8 @@ RPO, RATE, CLIENTS, PAIRS, DAY = 10, 200, 8, 11, 86400
 REPLAY = r"""
 import os, sys
 from pathlib import Path
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.entries import Entry
-from ansible_collections.custodes.security_dr.plugins.module_utils.raft_log.replay import replay
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.entries import Entry
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.raft_log.replay import replay
 sha256, source, dest = sys.argv[1:4]
 index, term, keys, count = map(int, sys.argv[4:])
 # One operation of 641 bytes, which puts a value of 600 bytes under a key of 34 bytes.

@@ -20,7 +20,7 @@ from pyrage import x25519
 RUNS = 3
 OURS = """
 import json, os, shutil
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 with open(os.environ["FILE"], "rb") as file, open_store(json.loads(os.environ["STORE"])).writer("a.snap") as writer:
     shutil.copyfileobj(file, writer, 2**18)
 """

@@ -487,8 +487,8 @@ def test_fetch_skips_a_damaged_snapshot(lab: Lab, ansible: Ansible, run: BackupJ
 
 _RUNNER_SCRIPT = f"""
 import gc, json, os, signal, sys, time
-from ansible_collections.custodes.security_dr.plugins.module_utils.backup.job import run_job
-from ansible_collections.custodes.security_dr.plugins.module_utils.stores import s3_upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import s3_upload
 import conftest  # With its caches, the first run loads botocore's data for all forks.
 s3_upload.PART = {SMALL_PART_BYTES}
 config = json.load(open(sys.argv[1]))

@@ -24,8 +24,9 @@ os.execve(sys.executable, [sys.executable, "-I", "-c", code, str(home)], {"PATH"
 """
 _PATHS = """
 import pathlib
-from custodes.offline import node_options
-from custodes.protection import host, sandbox_host, sandbox_jobs
+from custodes.vault.sandbox import node_options
+from custodes.vault.protection import host
+from custodes.vault.protection.proving import sandbox_host, sandbox_jobs
 home = sys.argv[1]
 node_options.get_default_directory = lambda: pathlib.Path(home, "work")
 host.describe_python = lambda *_: {"version": "3.9.0", "packages": {"cryptography": "1"}}

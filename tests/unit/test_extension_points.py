@@ -64,7 +64,7 @@ def load(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Load]:
     """Follow the recipe in a copy of the code, and return a function that imports a module of that copy."""
     root = tmp_path_factory.mktemp("recipe") / "with_box"
     shutil.copytree(MODULE_UTILS, root, ignore=shutil.ignore_patterns("__pycache__"))
-    (root / "stores/box.py").write_text(BOX_SOURCE)
+    (root / "vault/stores/box.py").write_text(BOX_SOURCE)
     replace_in_file(root / "vault/stores/__init__.py", "from .encrypted", "from .box import BoxStore\nfrom .encrypted")
     replace_in_file(root / "vault/stores/__init__.py", "GcsStore, ", "GcsStore, BoxStore, ")
     replace_in_file(root / "base/hiding/secret_patterns.py", '"sas_token"', '"sas_token", "box_password", "box_token"')
@@ -78,7 +78,7 @@ def load(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Load]:
 @pytest.mark.slow
 class TestNewStore:
     def test_opens_from_its_url(self, load: Load) -> None:
-        store = load("stores").open_store("bx://b/prod?shelf=top&max_mib_per_second=1")
+        store = load("vault.stores").open_store("bx://b/prod?shelf=top&max_mib_per_second=1")
         assert store.options == {"bucket": "b", "prefix": "prod", "shelf": "top", "max_mib_per_second": 1}
 
     @pytest.mark.parametrize(
@@ -87,41 +87,41 @@ class TestNewStore:
     )
     def test_is_part_of_the_advice(self, load: Load, store: object, advice: str) -> None:
         with pytest.raises(load("base.errors").StoreError, match=advice):
-            load("stores").open_store(store)
+            load("vault.stores").open_store(store)
 
     def test_is_an_option_of_the_modules(self, load: Load) -> None:
-        options = load("stores").STORES_SPEC["stores"]["options"]
+        options = load("vault.stores").STORES_SPEC["stores"]["options"]
         assert "box" in options["type"]["choices"]
         assert options["box_password"]["no_log"]
 
     def test_has_an_identity_and_needs_its_sdk(self, load: Load) -> None:
-        store = load("stores.spec").StoreSpec({**BOX, "endpoint_url": "https://box.invalid"})
+        store = load("vault.stores.spec").StoreSpec({**BOX, "endpoint_url": "https://box.invalid"})
         assert (store.label, store.identity.server) == ("bx://b/prod", "")
         assert store.needs_optional_packages
 
     def test_is_known_to_the_assessment(self, load: Load) -> None:
         backups = SimpleNamespace(options=BOX, label="bx://b/prod", region="attic")
         lock = SimpleNamespace(is_available=False)
-        assert load("assessment.fixes").format_store(BOX) == "bx://b/prod"
-        assert load("assessment.places").Places(None, [], None, "").locate(backups) == "attic"
-        assert "a padlock" in load("assessment.disasters")._describe_weak_lock(backups, lock, "")
+        assert load("vault.assessment.fixes").format_store(BOX) == "bx://b/prod"
+        assert load("vault.assessment.places").Places(None, [], None, "").locate(backups) == "attic"
+        assert "a padlock" in load("vault.assessment.disasters")._describe_weak_lock(backups, lock, "")
 
     def test_gets_its_key_from_a_question_or_the_environment(self, load: Load) -> None:
-        module = load("kit.store_access")
+        module = load("vault.kit.store_access")
         access = module.StoreAccess("ask", False, {}, lambda _question: " typed\n", pytest.fail)
         assert access.choose([{**BOX, "box_token": "old"}], []) == [{**BOX, "box_password": "typed"}]
         assert module.find_exported_key(BOX, {"BOX_PASSWORD": "exported"}) == {"box_password": "exported"}
 
     def test_goes_into_a_kit(self, load: Load) -> None:
-        kit = load("backup.recovery_kit")
+        kit = load("vault.backup.recovery_kit")
         assert kit.drop_backup_options({**BOX, "shelf": "top"}) == BOX
         assert list(kit.collect_warnings({**BOX, "box_password": "p"}, "")) == []
         assert "expire" in next(kit.collect_warnings({**BOX, "box_token": "t"}, ""))
 
     def test_keeps_its_secrets(self, load: Load) -> None:
-        assert "open-sesame" not in load("agent.desired_state").format_for_diff({"box_token": "open-sesame"})
-        assert load("base.secret_values").clean_secrets({"box_token": "t\n"}) == {"box_token": "t"}
-        assert "box_token" in load("recovery.engine.context")._SECRET_OPTIONS
+        assert "open-sesame" not in load("services.desired_state").format_for_diff({"box_token": "open-sesame"})
+        assert load("base.hiding.secret_values").clean_secrets({"box_token": "t\n"}) == {"box_token": "t"}
+        assert "box_token" in load("vault.recovery.engine.context")._SECRET_OPTIONS
 
 
 @pytest.mark.parametrize("kind", TYPES)

@@ -55,14 +55,14 @@ def test_contains_the_imports_of_the_command_line_and_their_packages(content: by
         "__main__.py",
         "custodes/__init__.py",
         "custodes/agent/cli.py",
-        "custodes/agent/config.py",
-        "custodes/base/files.py",
-        "custodes/snapshot/__init__.py",
-        "custodes/snapshot/archive.py",
-        "custodes/backup/job.py",
-        "custodes/stores/__init__.py",
-        "custodes/stores/filesystem.py",
-        "custodes/vault/client.py",
+        "custodes/services/config.py",
+        "custodes/base/disk/files.py",
+        "custodes/vault/snapshot/__init__.py",
+        "custodes/vault/snapshot/archive.py",
+        "custodes/vault/backup/job.py",
+        "custodes/vault/stores/__init__.py",
+        "custodes/vault/stores/filesystem.py",
+        "custodes/vault_api/client.py",
     } <= set(members)
 
 

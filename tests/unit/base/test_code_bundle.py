@@ -71,7 +71,7 @@ def test_a_directory_that_others_may_control_is_not_used(tmp_path, monkeypatch, 
 
 @pytest.mark.slow
 def test_the_bundle_alone_has_each_module_and_builds_the_same_agent(archive, tmp_path):
-    (tmp_path / PACKAGE.replace(".", "/") / "modules").mkdir(parents=True)
+    (tmp_path / PACKAGE.replace(".", "/") / "modules" / "internal").mkdir(parents=True)
     script = f"""
 import importlib, runpy, sys, types
 sys.modules["ansible_collections"] = types.ModuleType("ansible_collections")
@@ -79,7 +79,7 @@ sys.modules["ansible_collections"].__path__ = ["{tmp_path}/ansible_collections"]
 code = runpy.run_path({code_bundle.__file__!r})
 sys.meta_path.insert(0, code["Importer"](sys.stdin.buffer.read(), code["Cache"]("/dev/null")))
 for name in {bundle.MODULES}:
-    importlib.import_module("{PACKAGE}.modules." + name)
+    importlib.import_module("{PACKAGE}.modules.internal." + name)
 sys.stdout.buffer.write(sys.modules["{zipapp.__name__}"].build("/python", compiled=False))
 """
     agent = subprocess.check_output([sys.executable, "-I", "-c", script], input=archive)

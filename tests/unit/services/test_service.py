@@ -404,7 +404,7 @@ def test_next_run_completes_an_installation_that_was_killed_at_any_point(
     killer = Killer(monkeypatch)
     for kill_after in range(1, 60):
         new_host = FakeHost(tmp_path_factory.mktemp("killed"))
-        if killer.survives(kill_after, make_service(new_host).install):
+        if killer.survives(kill_after, make_service(new_host).install, build_agent=build_agent):
             break
         result = make_service(new_host).install(build_agent)
         assert new_host.tree() == host.tree()
@@ -422,7 +422,7 @@ def test_killed_upgrade_is_completed(
     for kill_after in range(1, 60):
         new_host = FakeHost(tmp_path_factory.mktemp("killed"))
         make_service(new_host).install(build_agent)
-        if killer.survives(kill_after, make_service(new_host, units=new_units).install):
+        if killer.survives(kill_after, make_service(new_host, units=new_units).install, build_agent=build_agent):
             break
         new_host.calls.clear()
         make_service(new_host, units=new_units).install(build_agent)

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.settings.syno
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import settings as of_vault
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.settings import RunSettings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
-from tools.checkout import ROOT
+from tools.checkout import ROOT, find_plugins
 from tools.read_variables import list_names
 
 REGISTRY = load_registry()
@@ -27,7 +27,7 @@ GROUPS = {
 }
 NOT_VARIABLES = {
     "inventory groups": "vault_site_b dr_drill_controller",
-    "options and fields": "vault_pki vault_transit vault_version vault_region vault_name vault_token",
+    "options and fields": "custodes_options_pipe vault_pki vault_transit vault_version vault_region vault_name vault_token",
     "metrics of Vault": "vault_core_active vault_core_unsealed vault_autopilot_failure_tolerance",
     "rows of an assessment": "vault_sealed vault_down",
     "options of a drill": "vault_unreachable vault_hosts host_detection_host host_detection_receiver",
@@ -41,6 +41,7 @@ NOT_VARIABLES = {
 def test_the_code_reads_no_undeclared_variable():
     known = REGISTRY.list_names() | set(REGISTRY.roles) | set(" ".join(NOT_VARIABLES.values()).split())
     of_python = {file.stem for file in ROOT.glob("plugins/*/*.py")}
+    of_python.update(find_plugins("modules"))
     of_python.update(re.findall(r"`(\w+)", (ROOT / "docs/reference/metrics.md").read_text()))
     undeclared = {}
     for file, names in list_names().items():

@@ -34,7 +34,7 @@ COLLECTIONS = Path(next(iter(collection.__path__))).parents[2]
 PLAYBOOK = """
 import os, sys, time
 from pathlib import Path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base import playbook_lock as lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock as lock
 try:
     lock.acquire(Path(sys.argv[1]), lock.Holder(os.getpid(), "x", "h", "alice"), "recovery")
 except Exception as error:

@@ -14,7 +14,7 @@ from tools.checkout import ROOT
 
 SCRIPT = """
 import pathlib, signal, sys, time
-from ansible_collections.custodes.security_dr.plugins.module_utils.offline.workspace import temporary_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.workspace import temporary_directory
 
 class Finalized:
     def __del__(self):

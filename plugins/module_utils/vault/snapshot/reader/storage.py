@@ -118,6 +118,8 @@ def naming_format(subject: str) -> Iterator[None]:
 
 
 def _iter_entries(path: Path) -> Generator[tuple[bytes, bytes], None, None]:
+    # Storage.close ends this generator.
+    # pylint: disable-next=contextmanager-generator-missing-cleanup
     with open_snapshot(path) as snapshot:
         for name, value, _size in snapshot.iter_entries():
             yield name, value
