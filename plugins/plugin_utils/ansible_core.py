@@ -23,6 +23,14 @@ OLDEST = "2.16"
 _HAS_TAGS = hasattr(template, "trust_as_template")
 
 
+def check_version() -> None:
+    """Raise AnsibleActionFail if ansible-core is too old."""
+    if _parse_version(__version__) < _parse_version(OLDEST):
+        raise AnsibleActionFail(
+            f"custodes.security_dr needs ansible-core {OLDEST} or newer, so upgrade from {__version__}."
+        )
+
+
 def masks_secrets() -> bool:
     """Return whether Ansible masks every value of an encrypted file or a no_log option in all later output."""
     return _parse_version(__version__) >= [2, 22]
@@ -33,10 +41,7 @@ class Action(ActionBase):  # type: ignore[misc]
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Prepare the task. Raises AnsibleActionFail if ansible-core is too old."""
-        if _parse_version(__version__) < _parse_version(OLDEST):
-            raise AnsibleActionFail(
-                f"custodes.security_dr needs ansible-core {OLDEST} or newer, so upgrade from {__version__}."
-            )
+        check_version()
         return dict(super().run(tmp, task_vars))
 
     def validate_argument_spec(self, *args: Any, **kwargs: Any) -> tuple[Any, dict[str, Any]]:

@@ -9,6 +9,7 @@ from typing import Any
 
 from ansible.plugins.action import normal
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import check_version
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.piped_options import NoPipeError, PipingAction
 
 
@@ -17,6 +18,7 @@ class ActionModule(PipingAction, normal.ActionModule):  # type: ignore[misc]
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
+        check_version()
         given = self._task.args
         try:
             self._task.args = self._choose_options(given)

@@ -94,6 +94,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.ins
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.owned_files import Content, put
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import shorten_output
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
@@ -106,7 +107,7 @@ def main() -> None:
         {
             "path": {"type": "path", "required": True},
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-            "content": {"type": "str", "default": "", "no_log": True},
+            "content": {"type": "str", "default": "", **PRIVATE},
             "mode": {"type": "str", "default": "0644"},
             "uid": {"type": "int"},
             "gid": {"type": "int"},

@@ -173,6 +173,7 @@ newer_than_start:
 from collections.abc import Sequence
 from typing import Any
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.files import (
     Certificate,
@@ -188,7 +189,7 @@ CERTIFICATE: dict[str, dict[str, Any]] = {
     "path": {"type": "path", "required": True},
     "mode": {"type": "str", "default": "0640"},
     "name": {"type": "str", "required": True},
-    "content": {"type": "str", "default": "", "no_log": True},
+    "content": {"type": "str", "default": "", **PRIVATE},
 }
 DIRECTORY: dict[str, dict[str, Any]] = {
     "path": {"type": "path", "required": True},
@@ -202,7 +203,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "config": {"type": "str", "required": True},
     "validation_config": {"type": "str", "required": True},
     "environment_file": {"type": "path", "default": "/etc/vault.d/vault.env"},
-    "environment_content": {"type": "str", "default": "", "no_log": True},
+    "environment_content": {"type": "str", "default": "", **PRIVATE},
     "unit_file": {"type": "path", "default": "/etc/systemd/system/vault.service"},
     "unit": {"type": "str", "required": True},
     "certificates": {"type": "list", "elements": "dict", "default": [], "options": CERTIFICATE},
