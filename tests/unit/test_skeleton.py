@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import ast
-import graphlib
 import re
 import subprocess
 import sys
@@ -126,34 +125,6 @@ def test_finds_the_files_to_check() -> None:
     assert MODULES
     assert MODULE_UTILS
     assert PLAYBOOKS
-
-
-@pytest.mark.slow
-def test_module_utils_have_no_circular_or_upward_imports() -> None:
-    """Check both files and packages. `base` imports no other package, because all others depend on `base`."""
-    utils_directory = PLUGINS / "module_utils"
-    files: dict[str, set[str]] = {}
-    packages: dict[str, set[str]] = {}
-    for path in MODULE_UTILS:
-        name = ".".join(path.relative_to(utils_directory).with_suffix("").parts)
-        imported_names = files.setdefault(name, set())
-        for node in ast.walk(parse(path)):
-            if isinstance(node, ast.ImportFrom) and node.level:
-                directory = path.parents[node.level - 1] / (node.module or "").replace(".", "/")
-                targets = [directory / f"{alias.name}.py" for alias in node.names] + [directory.with_suffix(".py")]
-                imported_names.update(
-                    ".".join(target.relative_to(utils_directory).with_suffix("").parts)
-                    for target in targets
-                    if target.is_file()
-                )
-        package = name.partition(".")[0]
-        packages.setdefault(package, set()).update(
-            target.partition(".")[0] for target in imported_names if target.partition(".")[0] != package
-        )
-    assert "base" in packages["detection"]
-    assert packages["base"] == set()
-    for graph in (files, packages):
-        graphlib.TopologicalSorter(graph).prepare()
 
 
 def test_action_group_lists_the_modules_with_connection_options() -> None:

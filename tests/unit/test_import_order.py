@@ -1,0 +1,55 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The imports of module_utils go down the floors of the map in CONTRIBUTING.md, and have no cycle."""
+
+import ast
+import graphlib
+import re
+
+import pytest
+from tools.checkout import ROOT
+
+pytestmark = pytest.mark.slow
+
+UTILS = ROOT / "plugins" / "module_utils"
+
+
+def list_imports(path):
+    """Yield the files that a file imports."""
+    for node in ast.walk(ast.parse(path.read_bytes())):
+        if isinstance(node, ast.ImportFrom) and node.level:
+            source = path.parents[node.level - 1] / (node.module or "").replace(".", "/")
+            for alias in node.names:
+                candidates = (source / f"{alias.name}.py", source.with_suffix(".py"), source / "__init__.py")
+                yield next(file for file in candidates if file.is_file())
+
+
+@pytest.fixture(scope="module")
+def imports():
+    return {path: set(list_imports(path)) for path in UTILS.rglob("*.py")}
+
+
+def read_floors(heading):
+    """Return the floor of each room in a table of the map."""
+    section = (ROOT / "CONTRIBUTING.md").read_text().split(f"### {heading}\n")[1].split("\n#")[0]
+    rows = re.findall(r"(?m)^\| (\d+) \| `([\w.]+)/?` \|", section)
+    return {room: int(floor) for floor, room in rows}
+
+
+def get_room(path, house):
+    return path.relative_to(house).parts[0] if path.is_relative_to(house) else None
+
+
+@pytest.mark.parametrize(("heading", "house"), [("The cores", UTILS), ("Vault's rooms", UTILS / "vault")])
+def test_a_room_imports_only_from_lower_floors(imports, heading, house):
+    floors = read_floors(heading)
+    assert set(floors) == {get_room(path, house) for path in house.rglob("*.py")}
+    arrows = {(get_room(path, house), get_room(target, house)) for path in imports for target in imports[path]}
+    between_rooms = {(source, target) for source, target in arrows if source and target and source != target}
+    assert between_rooms
+    assert {(source, target) for source, target in between_rooms if floors[source] <= floors[target]} == set()
+
+
+def test_the_files_have_no_cycle(imports):
+    graphlib.TopologicalSorter(imports).prepare()
