@@ -10,7 +10,7 @@ from typing import Any
 
 DOCUMENTATION = r"""
 name: _merged_default
-short_description: Merge a default into a dictionary that is not empty
+short_description: (Internal) Merge a default into a dictionary that is not empty
 description:
   - With C(hash_behaviour=merge), Ansible merges an empty dictionary with a role's default, so it cannot turn the
     default off. Ansible does not merge a default that is a template. The role uses this filter instead.

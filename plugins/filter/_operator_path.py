@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: _operator_path
-short_description: Resolve a path, or the paths in module options, on the controller
+short_description: (Internal) Resolve a path, or the paths in module options, on the controller
 description:
   - Works like the filter C(controller_path), but a file that Ansible finds beside the playbook comes first.
   - A URL and the content of a file stay unchanged.

@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 
 DOCUMENTATION = r"""
 name: _server_settings
-short_description: Read settings from the configuration of a server
+short_description: (Internal) Read settings from the configuration of a server
 description:
   - Parses HCL or JSON as Vault and OpenBao do. The result has no secrets.
   - This filter is private to the collection, and can change in any release.

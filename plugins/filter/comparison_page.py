@@ -11,7 +11,7 @@ from typing import Any
 
 DOCUMENTATION = r"""
 name: comparison_page
-short_description: Render the result of vault_secrets_compare as an HTML page
+short_description: (Internal) Render the result of vault_secrets_compare as an HTML page
 version_added: 1.0.0
 description:
   - The page loads no other file, and contains no secret value.

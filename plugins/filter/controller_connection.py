@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: controller_connection
-short_description: Resolve the paths in connection options like the filter controller_path
+short_description: (Internal) Resolve the paths in connection options like the filter controller_path
 version_added: 1.1.0
 description:
   - Resolves C(ca_cert), the client certificate and its key, C(token_path) and the kubeconfig.

@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 
 DOCUMENTATION = r"""
 name: controller_kubeconfig
-short_description: Make the kubeconfig in the options of a StatefulSet absolute
+short_description: (Internal) Make the kubeconfig in the options of a StatefulSet absolute
 version_added: 1.1.0
 author: the custodes.security_dr authors (@custodes)
 description:

@@ -11,7 +11,7 @@ from typing import Any
 
 DOCUMENTATION = r"""
 name: drill_cluster_state
-short_description: Read the state of the DR cluster that a drill has saved
+short_description: (Internal) Read the state of the DR cluster that a drill has saved
 version_added: 1.1.0
 description:
   - The P(custodes.security_dr.dr_drill#role) role keeps this file while the DR cluster may hold restored data.

@@ -10,7 +10,7 @@ from typing import Any
 
 DOCUMENTATION = r"""
 name: drill_fault_options
-short_description: Return the options of the fault of a drill part
+short_description: (Internal) Return the options of the fault of a drill part
 version_added: 1.1.0
 description:
   - The P(custodes.security_dr.dr_drill#role) role uses this filter. The options can contain Alertmanager's password.

@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed 
 
 DOCUMENTATION = r"""
 name: drill_part_names
-short_description: Replace earlier names of drill parts with today's names
+short_description: (Internal) Replace earlier names of drill parts with today's names
 version_added: 1.1.0
 description:
   - The P(custodes.security_dr.dr_drill#role) role uses this filter.

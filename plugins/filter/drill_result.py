@@ -10,7 +10,7 @@ from typing import Any
 
 DOCUMENTATION = r"""
 name: drill_result
-short_description: Convert task results to the result of a drill part
+short_description: (Internal) Convert task results to the result of a drill part
 version_added: 1.0.0
 description:
   - The P(custodes.security_dr.dr_drill#role) role uses this filter.

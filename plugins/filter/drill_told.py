@@ -12,7 +12,7 @@ from ansible.utils.display import Display
 
 DOCUMENTATION = r"""
 name: drill_told
-short_description: Convert task results to the result of a drill part (deprecated)
+short_description: (Internal) Convert task results to the result of a drill part (deprecated)
 version_added: 1.0.0
 description:
   - Deprecated. Use P(custodes.security_dr.drill_result#filter).

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.duration
 
 DOCUMENTATION = r"""
 name: duration
-short_description: Convert a time span such as 15m to a number
+short_description: (Internal) Convert a time span such as 15m to a number
 version_added: 1.1.0
 description:
   - Roles use this filter before they calculate with a time span, because the filter C(int) turns V(15m) into V(0).

@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.text imp
 
 DOCUMENTATION = r"""
 name: hide_secrets
-short_description: Hide the recognized secrets in a message
+short_description: (Internal) Hide the recognized secrets in a message
 version_added: 1.0.0
 description:
   - Roles use this filter to report why a task with C(no_log) failed.

@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.r
 
 DOCUMENTATION = r"""
 name: inline_secrets
-short_description: List the locations of secrets in a value
+short_description: (Internal) List the locations of secrets in a value
 version_added: 1.0.0
 description:
   - Roles use this filter to refuse a secret before they write it to a file that other users can read.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: key_shares
-short_description: Read key shares from a list, a line, or the output of operator init
+short_description: (Internal) Read key shares from a list, a line, or the output of operator init
 version_added: 1.1.0
 description:
   - The filter accepts the output of C(operator init) as text, JSON or YAML. It ignores the root token.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: resolved
-short_description: Resolve host names on the controller
+short_description: (Internal) Resolve host names on the controller
 version_added: 1.0.0
 description:
   - For each target, returns one entry for the host name and one for each resolved address.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: server_address
-short_description: Remove the path of a web page or an API endpoint from an address
+short_description: (Internal) Remove the path of a web page or an API endpoint from an address
 version_added: 1.1.0
 description:
   - The filter removes blanks, a trailing slash, and a path such as C(/ui) or C(/v1/sys/health). A path prefix stays.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: site_state
-short_description: Interpret the site record of a host
+short_description: (Internal) Interpret the site record of a host
 version_added: 1.1.0
 description:
   - The filter is for the roles of this collection. Its result can change in any release.

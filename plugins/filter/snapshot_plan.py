@@ -12,7 +12,7 @@ from typing import Any
 
 DOCUMENTATION = r"""
 name: snapshot_plan
-short_description: Derive the schedule and the retention of snapshots from a recovery point objective
+short_description: (Internal) Derive the schedule and the retention of snapshots from a recovery point objective
 version_added: 1.1.0
 description:
   - The role C(vault_snapshot) takes its defaults from this filter. C(docs/reference/rpo.md) has the rules.

@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 
 DOCUMENTATION = r"""
 name: snapshot_source
-short_description: Find the stores and the name of a snapshot
+short_description: (Internal) Find the stores and the name of a snapshot
 version_added: 1.1.0
 description:
   - A URL or a path brings its own store. A name, such as V(latest) or V(2026-12-01/node.snap), uses O(stores).

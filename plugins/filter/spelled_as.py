@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: spelled_as
-short_description: Replace URLs with their spelling in another list
+short_description: (Internal) Replace URLs with their spelling in another list
 version_added: 1.0.0
 description:
   - Use this filter before you compare two lists of URLs.

@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.controller_path imp
 
 DOCUMENTATION = r"""
 name: stores
-short_description: Convert snapshot stores to a list of dictionaries
+short_description: (Internal) Convert snapshot stores to a list of dictionaries
 version_added: 1.1.0
 description:
   - Roles and playbooks use this filter before they read or add an option of a store.

@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 DOCUMENTATION = r"""
 name: unit_documentation
-short_description: Return the address of a guide for a systemd unit
+short_description: (Internal) Return the address of a guide for a systemd unit
 version_added: 1.1.0
 description:
   - The roles of this collection use this filter to apply the inventory variable C(custodes_docs_url) to their units.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: vault_ports
-short_description: Return the API port and the cluster port of Vault nodes
+short_description: (Internal) Return the API port and the cluster port of Vault nodes
 version_added: 1.0.0
 description:
   - The cluster port is the API port plus one, as in Vault's default configuration.

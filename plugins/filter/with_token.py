@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: with_token
-short_description: Replace the login in the options of a Vault module by a token
+short_description: (Internal) Replace the login in the options of a Vault module by a token
 version_added: 1.1.0
 description:
   - The playbooks use this filter after they have prompted for a token.

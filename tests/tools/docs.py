@@ -37,7 +37,7 @@ TEST_PAGES = ("tests/README.md", "tests/benchmarks/README.md")
 MENU = {
     "Guides": ("Quick start </README>", "guides/*", "examples/rollout/README"),
     "Runbooks": ("By symptom and by alert <runbooks/README>", "runbooks/disasters/*"),
-    "Reference": ("Options of modules and roles </collection/index>", "reference/*"),
+    "Reference": ("/playbooks/README", "Options of modules and roles </collection/index>", "reference/*"),
     "Project": ("Release notes </CHANGELOG>", "/SECURITY", "/CONTRIBUTING", "/CODE_OF_CONDUCT"),
 }
 SETTINGS = {

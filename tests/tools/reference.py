@@ -13,6 +13,7 @@ import re
 import sys
 from pathlib import Path
 
+import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import privileges
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.known_listeners import (
@@ -26,7 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from lab.attacks import ATTACKS
 from lab.situations import SITUATIONS
 from tools import declared_alerts, field_tables, metric_tables
-from tools.checkout import ROOT
+from tools.checkout import ROOT, find_plugins
 from tools.earlier_names import earlier_names
 from tools.stored_formats import stored_formats
 from tools.variable_tables import playbook_variables, synonyms
@@ -44,6 +45,7 @@ FORMATS = [
 ]
 RUNBOOKS = ROOT / "docs" / "runbooks" / "README.md"
 BUILDING_BLOCK = "custodes.security_dr.building_block"
+INTERNAL = "(Internal)"
 GENERATED = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 
@@ -54,9 +56,23 @@ def list_modules(*, building_blocks: bool) -> list[str]:
 
 
 def roles() -> str:
-    """Return a link to the page of each role."""
-    names = sorted(page.parent.name for page in ROOT.glob("roles/*/README.md"))
-    return ",\n".join(f"[`{name}`](../../roles/{name}/README.md)" for name in names) + "\n"
+    """Return a link to the page of each role, with the internal roles apart."""
+    for_users, internal = [], []
+    for file in sorted(ROOT.glob("roles/*/meta/argument_specs.yml")):
+        name, main = file.parts[-3], yaml.safe_load(file.read_text())["argument_specs"]["main"]
+        links = internal if main["short_description"].startswith(INTERNAL) else for_users
+        links.append(f"[`{name}`](../../roles/{name}/README.md)")
+    return (
+        f"For your own plays: {', '.join(for_users)}.\n\n"
+        f"Internal, because only their playbooks can run them: {', '.join(internal)}.\n"
+    )
+
+
+def filters() -> str:
+    """Return the names of the filters for users."""
+    sources = {name: file.read_text() for name, file in find_plugins("filter").items()}
+    names = [f"`{name}`" for name, source in sources.items() if f"short_description: {INTERNAL}" not in source]
+    return f"For your own templates: {', '.join(names)}.\n"
 
 
 def rules() -> str:
@@ -148,7 +164,19 @@ def needs() -> str:
 
 def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
-    tables = [roles, rules, places, coverage, alerts, runbooks, thresholds, earlier_names, playbook_variables, synonyms]
+    tables = [
+        roles,
+        filters,
+        rules,
+        places,
+        coverage,
+        alerts,
+        runbooks,
+        thresholds,
+        earlier_names,
+        playbook_variables,
+        synonyms,
+    ]
     tables += [needs, listeners, stored_formats, *field_tables.TABLES, *metric_tables.TABLES.values()]
     generators = {table.__name__: table for table in tables}
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())

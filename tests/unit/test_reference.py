@@ -47,11 +47,9 @@ def test_each_version_of_a_format_has_a_row() -> None:
 
 
 def test_documented_playbooks_match_the_playbook_files() -> None:
-    documented_names = re.findall(r"^\| `([\w-]+\.yml)` \|", (REFERENCE / "contents.md").read_text(), re.MULTILINE)
+    documented_names = re.findall(r"(?m)^\| \**`(\w+\.yml)`\** \|", (ROOT / "playbooks/README.md").read_text())
     assert sorted(documented_names) == sorted(
-        path.name
-        for path in (ROOT / "playbooks").glob("*.yml")
-        if path.name != "recover_vault.yml" and not path.is_symlink()
+        path.name for path in ROOT.glob("playbooks/*.yml") if "-" not in path.name
     )
 
 

@@ -16,7 +16,13 @@ ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 INDEX = DOCS / "runbooks" / "README.md"
 PAGES = sorted(
-    [*ROOT.glob("*.md"), *DOCS.rglob("*.md"), *ROOT.glob("roles/*/README.md"), *ROOT.glob("tests/*/README.md")]
+    [
+        *ROOT.glob("*.md"),
+        ROOT / "playbooks/README.md",
+        *DOCS.rglob("*.md"),
+        *ROOT.glob("roles/*/README.md"),
+        *ROOT.glob("tests/*/README.md"),
+    ]
 )
 RUNBOOKS = sorted(DOCS.glob("runbooks/*/*.md"))
 DISASTER_RUNBOOKS = [page for page in RUNBOOKS if page.parent.name == "disasters"]

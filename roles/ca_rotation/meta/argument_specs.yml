@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Rotate the root of a certificate authority, or recover from its loss
+    short_description: (Internal) Rotate the root of a certificate authority, or recover from its loss
     description:
       - This entry point always fails. Use the playbooks, which run the role's steps in order. All other entry points
         have the same options.

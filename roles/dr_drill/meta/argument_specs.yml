@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Fail if the role is run directly instead of through its playbook
+    short_description: (Internal) Fail if the role is run directly instead of through its playbook
     description:
       - This entry point always fails. Use C(playbooks/dr_drill.yml), which runs the role's steps in order. The options are
         documented under the other entry points.

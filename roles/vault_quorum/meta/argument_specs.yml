@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Recover a Vault cluster that has lost its quorum
+    short_description: (Internal) Recover a Vault cluster that has lost its quorum
     description:
       - This entry point always fails. Use the playbook, which runs the role's steps in order. The options are
         documented under the entry point C(begin).

@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Run the steps of a Vault recovery
+    short_description: (Internal) Run the steps of a Vault recovery
     description:
       - This entry point always fails, because only a playbook can run the steps of this role.
     options: {}

@@ -27,7 +27,8 @@ GROUPS = {
 }
 NOT_VARIABLES = {
     "inventory groups": "vault_site_b dr_drill_controller",
-    "options and fields": "custodes_options_pipe vault_pki vault_transit vault_version vault_region vault_name vault_token",
+    "options and fields": "vault_pki vault_transit vault_version vault_region vault_name vault_token",
+    "the option with the pipe for key shares": "custodes_options_pipe",
     "metrics of Vault": "vault_core_active vault_core_unsealed vault_autopilot_failure_tolerance",
     "rows of an assessment": "vault_sealed vault_down",
     "options of a drill": "vault_unreachable vault_hosts host_detection_host host_detection_receiver",
