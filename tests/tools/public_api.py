@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base import r
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import load_registry
 from lab.situations import read_rules
-from tools.checkout import ROOT, find_plugins, list_private_plugins, read_galaxy, role_defaults
+from tools.checkout import ROOT, list_private_plugins, read_galaxy, role_defaults
 
 RECORD = ROOT / "tests" / "public_api.json"
 PLUGINS = {"module": "modules", "filter": "filter", "lookup": "lookup"}
@@ -168,7 +168,8 @@ def list_earlier_names(api: Api) -> Iterator[tuple[str, str]]:
     tables |= {f"{path}/variable": renamed.VARIABLES for path in api if re.fullmatch(r"role/\w+", path)}
     for parent, table in tables.items():
         yield from ((f"{parent}/{earlier}", f"{parent}/{today}") for earlier, today in table.items())
-    source = "".join(file.read_text() for file in find_plugins("modules").values())
+    files = [*ROOT.glob("plugins/*/*.py"), *ROOT.glob("plugins/*/internal/*.py")]
+    source = "".join(file.read_text() for file in files)
     for module, table in renamed.RESULTS.items():
         if f'RESULTS["{module}"]' in source:
             for earlier, today in table.items():

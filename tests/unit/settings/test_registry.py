@@ -34,7 +34,7 @@ NOT_VARIABLES = {
     "options of a drill": "vault_unreachable vault_hosts host_detection_host host_detection_receiver",
     "tables of nftables, and labels": "custodes_fence custodes_clients custodes_rule custodes_unparsed",
     "earlier metrics": "host_detection_blind",
-    "faults of a drill": "host_detection_fault monitoring_fault",
+    "faults of a drill": "host_detection_fault monitoring_fault vault_servers",
 }
 
 
