@@ -1,17 +1,21 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The result of a job, for people. terminal.py and page.py render it, and escape all of its text."""
+"""The result of a job, for people. terminal.py, page.py and markdown.py render it, and escape all of its text."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import NamedTuple
+from typing import NamedTuple, Union
 
 NEVER = "never"
 """The value of ``fail_on`` with which no verdict fails a run."""
+CAUTION = "Caution"
+"""The label of a fact that is a warning."""
+MAX_ROWS = 200
+"""The rows of a table or a timeline in a file for people."""
 _MAX_FAILED_ROWS = 12
 
 
@@ -49,6 +53,10 @@ class Fix:
         """Return whether there is anything to do."""
         return bool(self.advice or self.command)
 
+    def __str__(self) -> str:
+        """Return the step as one text, for a record."""
+        return f"{self.advice} {self.command}".strip()
+
 
 class Notice(NamedTuple):
     """A fact that is not a row."""
@@ -64,13 +72,37 @@ class Fact(NamedTuple):
     text: str
 
 
-class Outcome(NamedTuple):
-    """The result of a job that has changed something. `attention` comes before the headline."""
+Cell = Union[str, Verdict, Fix]
 
-    headline: Verdict
-    facts: Sequence[Fact]
-    next_steps: Sequence[Fix]
-    attention: Sequence[Fix] = ()
+
+class Table(NamedTuple):
+    """Many things of one kind. The screen shows the first `screen_rows`. With empty `columns`, there is no head."""
+
+    columns: Sequence[str]
+    rows: Sequence[Sequence[Cell]]
+    screen_rows: int = 10
+
+    def limit(self, count: int) -> tuple[Sequence[Sequence[Cell]], str]:
+        """Return the first rows, and a sentence on the others or ""."""
+        omitted = len(self.rows) - count
+        return self.rows[:count], f"And {omitted} more. The JSON record has all." if omitted > 0 else ""
+
+
+class Span(NamedTuple):
+    """A period, in seconds from the start of its timeline."""
+
+    name: str
+    begin: float
+    end: float
+    level: Level
+
+
+class Timeline(NamedTuple):
+    """Periods that the page draws to scale. `mark` is a moment with its name."""
+
+    spans: Sequence[Span]
+    seconds: float
+    mark: tuple[float, str] | None = None
 
 
 @dataclass(frozen=True)
@@ -100,11 +132,18 @@ class Row:
 
 
 class Section(NamedTuple):
-    """Rows and notices under one heading. An empty section is not shown."""
+    """The parts under one heading. An empty section is not shown."""
 
     title: str
     rows: Sequence[Row] = ()
     notices: Sequence[Notice] = ()
+    table: Table = Table((), ())
+    timeline: Timeline | None = None
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether there is nothing to show."""
+        return not (self.rows or self.notices or self.table.rows or self.timeline)
 
 
 @dataclass(frozen=True)
@@ -138,32 +177,34 @@ class Scale:
 
 @dataclass(frozen=True)
 class Report:
-    """The parts of a result, in the order in which they are shown. Raises ValueError for an unfounded good headline.
+    """The parts of a result. Raises ValueError for an unfounded good headline.
 
     Attributes:
-        title: the question that the page answers.
-        summary: the counts behind the headline.
+        title: the question that the page answers, or the work that it reports.
+        summary: the counts or the sentences behind the headline.
         scope: sentences that say what was examined, and when.
-        outcome: the word of the `scale` that ``fail_on`` judges.
+        outcome: the word of the `scale` that ``fail_on`` judges. Only a job with ``fail_on`` has the two.
         obstacle: the reason why the job could not examine its subject, for the error of a run in CI.
+        facts: what a job has done or measured. They stand directly below the headline.
     """
 
     title: str
     headline: Verdict
-    summary: str
-    scope: Sequence[str]
-    attention: Sequence[Notice]
-    sections: Sequence[Section]
-    next_steps: Sequence[Fix]
-    scale: Scale
-    outcome: str
+    summary: str = ""
+    scope: Sequence[str] = ()
+    attention: Sequence[Notice] = ()
+    sections: Sequence[Section] = ()
+    next_steps: Sequence[Fix] = ()
+    scale: Scale | None = None
+    outcome: str = ""
     obstacle: str = ""
+    facts: Sequence[Fact] = ()
 
     def __post_init__(self) -> None:
         """Check the evidence."""
-        has_evidence = any(row.verdict.level is Level.GOOD for row in self.rows)
+        has_evidence = self.facts or any(row.verdict.level is Level.GOOD for row in self.rows)
         if self.headline.level is Level.GOOD and not has_evidence:
-            raise ValueError(f"No row supports the headline '{self.headline.text}'.")
+            raise ValueError(f"No row and no fact supports the headline '{self.headline.text}'.")
 
     @property
     def rows(self) -> list[Row]:
@@ -172,7 +213,7 @@ class Report:
 
     def find_failure(self, fail_on: str) -> str:
         """Return the reason to fail a run in CI, or "". `fail_on` is NEVER, or the best verdict that fails it."""
-        if fail_on == NEVER:
+        if fail_on == NEVER or self.scale is None:
             return ""
         refused = list(self.scale.levels)[self.scale.rank(fail_on) :]
         if self.outcome not in refused:

@@ -6,21 +6,38 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+import textwrap
 from pathlib import Path
 from typing import Any
 
 from ..base.disk.files import new_file, write_json
-from .frame import Page
-from .model import Level, Report
+from . import charts
+from .frame import Page, svg_markup
+from .model import CAUTION, MAX_ROWS, Level, Report, Span, Timeline
 from .repeats import share_fixes
 
-_STYLES = {Level.GOOD: "passed", Level.NEUTRAL: "skipped", Level.DOUBTFUL: "aborted", Level.BAD: "failed"}
+STYLES = {Level.GOOD: "passed", Level.NEUTRAL: "skipped", Level.DOUBTFUL: "aborted", Level.BAD: "failed"}
+_LABEL_WIDTH, _MAX_LABEL_LENGTH, _MAX_LABEL_LINES = 290, 38, 3
+"""The width of a timeline's labels, and their limits in characters and lines."""
 
 
 def render_page(report: Report) -> str:
     """Return the page."""
-    page = Page(Path(__file__).with_name("report.html.j2"))
-    return page.render(report.title, report=share_fixes(report), styles=_STYLES)
+    page = Page(Path(__file__).with_name("report.html.j2"), draw=_draw)
+    return page.render(report.title, report=share_fixes(report), styles=STYLES, caution=CAUTION, max_rows=MAX_ROWS)
+
+
+def _draw(timeline: Timeline) -> Any:
+    bars = list(map(_make_bar, timeline.spans[:MAX_ROWS]))
+    title = f"Timeline of {len(bars)} rows over {charts.duration(timeline.seconds)}"
+    return svg_markup(charts.timeline(bars, timeline.seconds, title, label_width=_LABEL_WIDTH, mark=timeline.mark))
+
+
+def _make_bar(span: Span) -> charts.Bar:
+    ellipsis = "\N{HORIZONTAL ELLIPSIS}"
+    lines = textwrap.wrap(span.name, _MAX_LABEL_LENGTH, max_lines=_MAX_LABEL_LINES, placeholder=ellipsis)
+    tooltip = f"{span.name}: {charts.duration(span.end - span.begin)}"
+    return charts.Bar("\n".join(lines), span.begin, span.end, STYLES[span.level], tooltip)
 
 
 def write_files(report: Report, record: Mapping[str, Any], stem: Path) -> list[Path]:

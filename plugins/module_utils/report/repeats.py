@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 
-from .model import Fix, Level, Notice, Report, Row, Section
+from .model import Fix, Level, Notice, Report, Row
 
 REFERENCE = re.compile(r"See \[\d+\]\.")
 
@@ -92,7 +92,7 @@ def share_fixes(report: Report) -> Report:
 
 def _change(report: Report, change_row: Callable[[Row], Row], change_notice: Callable[[Notice], Notice]) -> Report:
     sections = [
-        Section(title, list(map(change_row, rows)), list(map(change_notice, notices)))
-        for title, rows, notices in report.sections
+        section._replace(rows=list(map(change_row, section.rows)), notices=list(map(change_notice, section.notices)))
+        for section in report.sections
     ]
     return replace(report, attention=list(map(change_notice, report.attention)), sections=sections)

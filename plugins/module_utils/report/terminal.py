@@ -10,13 +10,13 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from ..base.text import escape_line, wrap_line
-from .model import Fact, Fix, Level, Outcome, Report, Row, Section
+from .model import Fact, Fix, Level, Report, Row, Section, Table, Verdict
 from .repeats import REFERENCE, share_fixes
 
 _COLORS = {Level.GOOD: "green", Level.DOUBTFUL: "yellow", Level.BAD: "red"}
 _INDENT = "    "
 _MAX_TITLE_WIDTH = 40
-_INLINE_COMMAND = re.compile(r"(?<=[Rr]un )'[^']+'|(?<=run: )(?:vault|bao) .*")
+_QUOTATION = re.compile(r"(?<!\S)'[^']+'(?!\w)")
 _FIXED_SPACE = "\N{OPEN BOX}"
 
 
@@ -30,9 +30,11 @@ class Line(NamedTuple):
 def render_lines(report: Report) -> Iterator[Line]:
     """Yield the lines."""
     report = share_fixes(report)
-    yield Line(escape_line(f"{report.headline.text} ({report.summary})"), _COLORS.get(report.headline.level))
+    summary = f" ({report.summary})" if report.summary else ""
+    yield Line(escape_line(report.headline.text + summary), _COLORS.get(report.headline.level))
     for sentence in report.scope:
         yield from _wrap(sentence, "")
+    yield from render_facts(report.facts)
     if report.attention:
         yield from _format_heading("Needs attention")
     for number, notice in enumerate(report.attention, 1):
@@ -52,23 +54,24 @@ def render_facts(facts: Iterable[Fact]) -> Iterator[Line]:
         yield from _wrap(fact.text, f"  {fact.label:<7} ")
 
 
-def render_outcome(outcome: Outcome) -> Iterator[Line]:
-    """Yield the lines."""
+def render_brief(report: Report) -> Iterator[Line]:
+    """Yield the end of a long run: what needs attention, the headline, the facts and the next steps, but no section."""
     yield Line("")
-    for fix in outcome.attention:
-        yield from _format_fix(fix, "")
-    for line in _wrap(outcome.headline.text, ""):
-        yield Line(line.text, _COLORS.get(outcome.headline.level))
-    yield from render_facts(outcome.facts)
-    if outcome.next_steps:
+    for notice in report.attention:
+        yield from _wrap(notice.text, "")
+        yield from _format_fix(notice.fix, "")
+    for line in _wrap(f"{report.headline.text} {report.summary}".strip(), ""):
+        yield Line(line.text, _COLORS.get(report.headline.level))
+    yield from render_facts(report.facts)
+    if report.next_steps:
         yield Line("Still to do:")
-    for number, step in enumerate(outcome.next_steps, 1):
+    for number, step in enumerate(dict.fromkeys(report.next_steps), 1):
         yield from _format_fix(step, f"  {number}. ")
 
 
 def _wrap(text: str, first: str = _INDENT) -> Iterator[Line]:
-    """Keep a command within a sentence on one line, so that it can be pasted."""
-    joined = _INLINE_COMMAND.sub(lambda match: match[0].replace(" ", _FIXED_SPACE), text)
+    """Keep a quotation on one line, so that it can be copied."""
+    joined = _QUOTATION.sub(lambda match: match[0].replace(" ", _FIXED_SPACE), text)
     return (Line(line.replace(_FIXED_SPACE, " ")) for line in wrap_line(joined, first))
 
 
@@ -84,7 +87,7 @@ def _format_fix(fix: Fix, first: str = _INDENT) -> Iterator[Line]:
 
 
 def _format_section(section: Section) -> Iterator[Line]:
-    if section.rows or section.notices:
+    if not section.is_empty:
         yield from _format_heading(section.title)
     longest_title = max((len(row.title) for row in section.rows), default=0)
     for row in section.rows:
@@ -92,6 +95,7 @@ def _format_section(section: Section) -> Iterator[Line]:
     for notice in section.notices:
         yield from _wrap(notice.text, "  - ")
         yield from _format_fix(notice.fix)
+    yield from _format_table(section.table)
 
 
 def _format_row(row: Row, width: int) -> Iterator[Line]:
@@ -109,3 +113,13 @@ def _format_row(row: Row, width: int) -> Iterator[Line]:
     for line in row.excerpt:
         yield from _wrap(line, f"{_INDENT}| ")
     yield from _format_fix(row.fix)
+
+
+def _format_table(table: Table) -> Iterator[Line]:
+    rows, rest = table.limit(table.screen_rows)
+    for row in rows:
+        texts = [cell.text if isinstance(cell, Verdict) else cell for cell in row if not isinstance(cell, Fix)]
+        yield from _wrap(" | ".join(filter(None, texts)), "  - ")
+        for fix in (cell for cell in row if isinstance(cell, Fix)):
+            yield from _format_fix(fix)
+    yield from _wrap(rest, "  ")

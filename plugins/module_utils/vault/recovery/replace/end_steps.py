@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from ....base.errors import RecoveryError
 from ....report.commands import format_playbook
-from ....report.model import Fact, Fix, Level, Outcome, Verdict
-from ....report.terminal import render_outcome
+from ....report.model import Fact, Fix, Level, Notice, Report, Verdict
+from ....report.terminal import render_brief
 from ....vault_api.nodes.health import read_health, read_peers
 from ....vault_api.products import parse_version
 from ..common.failure_steps import get_failure
@@ -36,8 +36,10 @@ def finish(context: Context) -> None:
         Fact("Peers", f"New: {context.nodes[-1]}. Removed: {', '.join(progress.lost) or 'none in this run'}."),
         Fact("Backups", f"The store has the new snapshot {takeover['snapshot']}, and the kit has today's nodes."),
     ]
-    attention = list(map(Fix, context.settings.variable_warnings))
-    context.show(render_outcome(Outcome(_build_headline(context, progress.host), facts, steps, attention)))
+    attention = list(map(Notice, context.settings.variable_warnings))
+    headline = _build_headline(context, progress.host)
+    report = Report("Replacement of a node", headline, facts=facts, attention=attention, next_steps=steps)
+    context.show(render_brief(report))
     context.journal.archive()
     context.outcome["ended"] = True
 
