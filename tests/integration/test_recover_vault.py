@@ -279,7 +279,7 @@ def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) 
     # On Vault 2, the record asks to remove the setting that allows generate-root.
     action = ", ACTION REQUIRED" if total.origin.cluster.opens_generate_root else ""
     # The newest snapshot in the store is damaged.
-    assert f"| Status | recovered WITHOUT THE NEWEST DATA{action} |" in page.read_text()
+    assert f"**! RECOVERED WITHOUT THE NEWEST DATA{action}.**" in page.read_text()
     assert all(step in page.read_text() for step in steps(total))
     assert str(page.with_suffix("")) in total.finished.flat_output
 

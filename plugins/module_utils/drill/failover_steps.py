@@ -14,6 +14,8 @@ from typing import Optional
 from ..base.errors import DrillError, FileError
 from ..vault.node.check_results import NOT_CHECKED
 from ..vault.recovery.engine.journal import Journal
+from ..vault.recovery.report.next_steps import read_steps
+from ..vault.recovery.report.record import REPAIR
 from ..vault_api.sites.record import choose_newest
 from .part import result_from_failure
 from .procedure import Code, Step
@@ -104,7 +106,7 @@ def _record_move(part: RunningPart, step: Step, outcome: Json) -> None:
                 "measured": max(seconds, part.result.get("measured") or 0),
                 "measurements": {f"{name}_seconds": seconds, f"{name}_verdict": verdict},
                 "evidence": [f"{name}: {line}" for line in evidence],
-                "findings": record["required_actions"],
+                "findings": list(map(str, read_steps(record, REPAIR))),
             }
         )
 

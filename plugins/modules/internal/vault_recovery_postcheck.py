@@ -63,6 +63,13 @@ problems:
   type: list
   elements: str
   sample: [The namespace team/ is sealed.]
+fixes:
+  description: The C(advice) and the C(command) of each problem that has a command.
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.5.0
+  sample: []
 unchecked:
   description: Checks that could not run, with the reason.
   returned: success

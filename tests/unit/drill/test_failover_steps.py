@@ -30,7 +30,7 @@ def sites(play_hosts=("a-1", "b-1"), **answer):
 
 
 def moved(to, seconds):
-    record = {"rto_seconds": seconds, "secrets": [], "checks": [], "required_actions": [], "failover": {"to": to}}
+    record = {"rto_seconds": seconds, "secrets": [], "checks": [], "next_steps": [], "failover": {"to": to}}
     return {"record": record, "record_files": [f"/records/{to}.json"]}
 
 

@@ -295,7 +295,7 @@ def promote(
                 raise VaultError(
                     f"Cannot promote {name}: {str(error).rstrip('.')}. Promoted: {', '.join(promoted) or 'no node'}. "
                     "If a node is a permanent non-voter, autopilot demotes it. With a token that has 'update' on "
-                    f"sys/storage/raft/promote, run: {commands}"
+                    f"sys/storage/raft/promote, run '{commands}'"
                 ) from None
         # A new leader lists no nodes at first.
         pending = [name for name in node_ids if name in listed or name not in types]

@@ -9,11 +9,11 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent import status as backup_agent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import backup_steps, lock_steps
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import result_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import RestoreRun
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.succession import (
     request_backups,
 )
+from unit.vault.recovery.forms import screen
 from unit.vault.recovery.test_report import make_record
 from unit.vault_api.fake import HEALTH, URL
 
@@ -62,10 +62,10 @@ def test_the_summary_says_whether_the_cluster_has_backups(start, hosts, answers,
     operations = backup_steps.request_check(context)
     context.answers = [{"item": one, **answer} for one, answer in zip(operations, answers, strict=False)]
     backup_steps.note_backups(context)
-    lines = result_lines({**make_record(), "backups": context.state["backups"]})
-    (line,) = (line for line in lines if line.startswith(f"Backups: {verdict}"))
-    assert command in line
-    assert "Status: recovered" in lines
+    text = screen(make_record(backups=context.state["backups"]))
+    assert {"NO": "Backups are NOT", "not known": "not known whether backups", "yes": "Backups run."}[verdict] in text
+    assert command in text
+    assert "RECOVERED" in text
 
 
 @pytest.mark.parametrize(("takeover", "locks"), [(True, 1), (None, 1), (False, 0)])

@@ -6,11 +6,8 @@
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.steps import Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import (
-    describe_loss,
-    result_lines,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
+from unit.vault.recovery.forms import screen
 from unit.vault.recovery.test_report import STEP, make_record
 from unit.vault.recovery.two_sites import A, B, TwoSites
 
@@ -80,9 +77,9 @@ def test_a_failback_names_the_hosts_that_may_have_accepted_writes_and_keeps_the_
     _result, state = sites.run("open_target", "a")
     assert "no acknowledged write is lost" not in sites.output
     assert "a1, a2," in sites.output.partition("WARNING")[2]
-    failover = make_record(failover=state["failover"], outdated_data=state["outdated_data"])["failover"]
-    assert failover["set_aside"] == ["a1:/data/custodes-backup-1", "a2:/data/custodes-backup-1"]
-    assert "a1, a2" in describe_loss({"failover": failover})
+    record = make_record(failover=state["failover"], outdated_data=state["outdated_data"])
+    assert record["failover"]["set_aside"] == ["a1:/data/custodes-backup-1", "a2:/data/custodes-backup-1"]
+    assert "Lost writes: those that a1, a2" in screen(record)
 
 
 def test_hosts_that_the_failover_has_stopped_have_not_returned(sites):
@@ -106,7 +103,7 @@ def test_a_promotion_claims_only_the_loss_that_the_indexes_show(openbao, indexes
         openbao.serve([host], index=index)
     record = make_record(failover=openbao.run("promote_copy", lost=A)[1]["failover"])
     assert record["failover"]["missing_entries"] == missing
-    assert word in describe_loss(record)
+    assert word in screen(record).partition("Lost writes")[2].partition("Data")[0]
 
 
 def test_no_votes_move_to_a_node_that_the_replication_does_not_reach(openbao):
@@ -172,4 +169,4 @@ def test_only_a_failover_that_the_hosts_have_not_recorded_blocks_the_way_back(op
 def test_the_failed_command_is_not_blamed_for_the_missing_voters():
     problems = {"Tolerates the loss of a node": "two voters", "Move the clients": "status 3"}
     steps = [{**STEP, "name": name, "detail": {"problem": problem}} for name, problem in problems.items()]
-    assert "Tolerates the loss of a node: NO: two voters" in result_lines(make_record(steps=steps, redundant=False))
+    assert "Tolerates the loss of a node: NO: two voters" in screen(make_record(steps=steps, redundant=False))

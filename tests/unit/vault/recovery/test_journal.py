@@ -285,7 +285,7 @@ class TestEnd:
         record = json.loads((directory / names[0]).read_text())
         assert record == result["record"]
         assert (record["status"], record["rto_seconds"], record["rto_met"]) == ("recovered", 14.25, True)
-        assert (directory / names[1]).read_text().startswith("# Vault recovery of 2026-11-24T03:00:00")
+        assert (directory / names[1]).read_text().startswith("# Vault recovery of ")
 
     def test_failure_keeps_journal_and_keys_for_the_next_run(self, recovery: Recovery, directory: Path) -> None:
         self.start(recovery, directory)

@@ -15,10 +15,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RunResult,
     build_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import (
-    result_lines,
-    verdict,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.result import build_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import snapshot_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import RESTORE
 from unit.vault.catalog.test_roll_forward import SECRETS, Cluster
@@ -115,7 +113,7 @@ def test_the_result_begins_with_a_command_that_restores_the_newer_state_on_the_s
         command = newer_command.build_command(context)
     result = RunResult("recovered", 900, 1e12, newer_command=command)
     record = build_record(context.journal, result, datetime.now(timezone.utc))
-    words = shlex.split(result_lines(record)[3])
+    words = shlex.split(build_report(record).attention[0].fix.command)
     assert words[:4] == ["ansible-playbook", "recover-vault.yml", "-i", "/kit/new hosts"]
     assert cluster.has(cluster.fetch(words[5].removeprefix("vault_recovery_snapshot=")), cluster.index)
     assert (words[7], URL in words[9]) == ("vault_recovery_confirm=prod", True)

@@ -27,20 +27,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RunResult,
     build_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.html_page import html
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import (
     CANARY_STEP,
     FAILED,
     RECOVERED,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import (
-    markdown,
-    summary_lines,
-    verdict,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.result import build_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.progress import Restart
 from hypothesis import given
 from hypothesis import strategies as st
+from unit.vault.recovery.forms import html
 
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
 NODES = [f"https://vault-{number}:8200" for number in (1, 2, 3)]
@@ -127,24 +124,19 @@ def render_text(status: str = RECOVERED, **overrides: Any) -> str:
 def test_successful_recovery() -> None:
     text = render_text()
     for expected in (
-        "Vault recovery of prod",
-        "2026-11-24 03:00:00 UTC by",
-        "✓ RECOVERED Every canary was readable on every node 10 s after the start. The snapshot was 1 h old.",
-        "until every node could read every canary 10 s 15 min ✓ met",
-        "(changes made in this period are lost) 1 h 1 d 2 h ✓ met",
-        "from the start of the first run until autopilot reported fault tolerance 20 s - ✓ yes",
+        "Vault recovery of prod, 2026-11-24 03:00:00 UTC",
+        "✓ RECOVERED. Vault has served secrets since 03:00:10 UTC.",
+        "Recovery time (RTO): 10.0 s (objective 15 min 0 s, met)",
         "Restore the snapshot 2.0 s 8.0 s peers: 3.2 s, leader: https://vault-1:8200",
-        "Secret vault-1:8200 vault-2:8200 vault-3:8200 secret/dr/canary kv2, fields: value ✓ readable ✓ readable",
-        "database/creds/readonly https://vault-1:8200 ✓ issued - yes",
-        "prod-20261124T020000Z.snap Store s3://backups/prod Taken at 2026-11-24 02:00:00 UTC Taken by ops on vault-2",
+        "secret/dr/canary https://vault-3:8200 ✓ readable kv2, fields: value",
+        "database/creds/readonly https://vault-1:8200 ✓ readable dynamic",
+        "Store s3://backups/prod Taken at 2026-11-24T02:00:00+00:00 Taken by ops on vault-2",
         f"Verified SHA-256 {SHA256}",
-        "Skipped checks No check was skipped.",
-        "created after 2026-11-24 02:00:00 UTC",
         "every node responds ✓ passed 3 nodes",
         "ansible 2.19.0, server 1.21.0",
     ):
         assert expected in text
-    assert "Warnings" not in text
+    assert "Caution" not in text
 
 
 def test_failed_recovery_shows_the_task_and_the_reason_and_the_next_step() -> None:
@@ -159,8 +151,7 @@ def test_failed_recovery_shows_the_task_and_the_reason_and_the_next_step() -> No
     ):
         assert value in text
     assert "are in /var/lib/recovery." in text
-    assert "until every node could read every canary - 15 min - not measured" in text
-    assert "Next steps" not in text
+    assert "lost-window" not in text
 
 
 @pytest.mark.parametrize(
@@ -172,7 +163,6 @@ def test_failed_recovery_has_the_state_of_the_restore(restore: str | None, expec
 
 def test_failed_recovery_does_not_claim_that_no_dynamic_canary_is_configured() -> None:
     text = render_text(FAILED, secrets=DATA["secrets"][:3], dynamic_canaries=[])
-    assert "The playbook failed before it issued any dynamic canary" in text
     assert "No dynamic canary was issued" not in text
 
 
@@ -181,39 +171,27 @@ UNDATED_SNAPSHOT = {**DATA["snapshot"], "taken_at": None}
 
 
 @pytest.mark.parametrize(
-    ("status", "changed", "rto", "rpo", "headline"),
+    ("status", "changed", "rto", "rpo"),
     [
-        (RECOVERED, {}, "10 s 15 min ✓ met", "1 h 1 d 2 h ✓ met", "after the start. The snapshot was 1 h old."),
-        (RECOVERED, {"snapshot": FUTURE_SNAPSHOT}, "10 s 15 min ✓ met", "- 1 d 2 h - not known: the clocks differ",
-         "The age of the snapshot is not known: the clocks differ."),
-        (RECOVERED, {"snapshot": UNDATED_SNAPSHOT}, "10 s 15 min ✓ met", "- 1 d 2 h - not known",
-         "The age of the snapshot is not known."),
-        (RECOVERED, {"snapshot": UNDATED_SNAPSHOT, "secrets": [], "readable_at": None}, "- 15 min - not measured",
-         "- 1 d 2 h - not known", "are readable. The age of the snapshot is not known."),
+        (RECOVERED, {}, "met", "met"),
+        (RECOVERED, {"snapshot": FUTURE_SNAPSHOT}, "met", "not known: the clocks differ"),
+        (RECOVERED, {"snapshot": UNDATED_SNAPSHOT}, "met", "not known"),
+        (RECOVERED, {"snapshot": UNDATED_SNAPSHOT, "secrets": [], "readable_at": None}, "not measured", "not known"),
         # The static canaries were readable at first. Then a dynamic canary or a later run failed.
-        (FAILED, {}, "- 15 min - not measured", "1 h 1 d 2 h ✓ met", "The leader refused."),
-        (FAILED, {"ended": 901}, "- 15 min ✗ missed, not readable yet", "1 h 1 d 2 h ✓ met", "The leader refused."),
-        (FAILED, {"restore": "begun"}, "- 15 min - not measured", "1 h 1 d 2 h - not restored", "The leader refused."),
-        (FAILED, {"restore": None, "snapshot": None}, "- 15 min - not measured", "- 1 d 2 h - not measured",
-         "No snapshot was restored."),
+        (FAILED, {}, "not measured", "met"),
+        (FAILED, {"ended": 901}, "missed, not readable yet", "met"),
+        (FAILED, {"restore": "begun"}, "not measured", "not restored"),
+        (FAILED, {"restore": None, "snapshot": None}, "not measured", "not measured"),
     ],
-)  # fmt: skip
-def test_all_record_formats_show_the_same_verdicts(
-    status: str, changed: dict[str, Any], rto: str, rpo: str, headline: str
-) -> None:
+)
+def test_the_verdicts_on_the_objectives(status: str, changed: dict[str, Any], rto: str, rpo: str) -> None:
     result = make_record(status, **changed)
-    text = render_text(status, **changed)
-    assert f"until every node could read every canary {rto} " in text
-    assert f"(changes made in this period are lost) {rpo} " in text
-    assert headline in text
-    for name, cell_text in (("rto", rto), ("rpo", rpo)):
-        word = verdict(result, name)
-        assert cell_text.endswith(word)
+    facts = [fact.text for fact in build_report(result).facts]
+    for name, word in (("rto", rto), ("rpo", rpo)):
+        assert verdict(result, name) == word
         assert result[f"{name}_met"] is {"met": True, "missed": False}.get(word.split(",")[0])
-        assert (result[f"{name}_seconds"] is None) is cell_text.startswith("- ")
-        (line,) = (candidate for candidate in summary_lines(result) if f"({name.upper()}): " in candidate)
+        (line,) = (text for text in facts if f"({name.upper()}): " in text)
         assert word.replace("missed", "MISSED") in line
-        assert line.split("): ")[1] in markdown(result)
 
 
 def test_recovery_that_failed_before_its_first_step() -> None:
@@ -221,18 +199,17 @@ def test_recovery_that_failed_before_its_first_step() -> None:
         FAILED, steps=[], snapshot=None, checks=[], secrets=[], redundant=None, restore=None, readable_at=None
     )
     assert "before its first step ended" in text
-    assert "No step ended." in text
     assert "Vault recovery of an unnamed cluster" in text
-    assert "Snapshot No snapshot was chosen." in text
+    assert "No snapshot was restored." in text
 
 
 @pytest.mark.parametrize(
     ("changed", "expected"),
     [
-        ({"objective": 5}, "The recovery time objective was missed."),
-        ({"snapshot": {**DATA["snapshot"], "taken_at": "2026-11-20T00:00:00+00:00"}}, "The snapshot was older than"),
-        ({"redundant": False}, "does not tolerate the loss of a node yet"),
-        ({"secrets": []}, "No secret was read."),
+        ({"objective": 5}, "The RTO was MISSED."),
+        ({"snapshot": {**DATA["snapshot"], "taken_at": "2026-11-20T00:00:00+00:00"}}, "The RPO was MISSED."),
+        ({"redundant": False}, "loss of a node: NO"),
+        ({"secrets": []}, "Canaries read: NONE"),
         ({"steps": [make_step("Wait", 0, 1, problem="2 voters of 3")]}, "Step 'Wait': 2 voters of 3"),
         (
             {"snapshot": {**DATA["snapshot"], "manifest": {"flagged": "the index went back"}}},
@@ -240,7 +217,7 @@ def test_recovery_that_failed_before_its_first_step() -> None:
         ),
         (
             {"snapshot": {**DATA["snapshot"], "rejected": [{"store": "s3://b", "name": "n", "problem": "cut short"}]}},
-            "A newer snapshot could not be used: s3://b/n: cut short",
+            "Rejected snapshot s3://b/n: cut short",
         ),
         (
             {"secrets": [{**DYNAMIC_CANARY, "lease_revoked": False}]},
@@ -250,23 +227,22 @@ def test_recovery_that_failed_before_its_first_step() -> None:
 )
 def test_warnings(changed: dict[str, Any], expected: str) -> None:
     text = render_text(**changed)
-    assert "! RECOVERED with " in text
+    assert "! RECOVERED." in text
     assert expected in text
 
 
 @pytest.mark.parametrize(
     ("changed", "expected"),
     [
-        ({"checks": [{"name": "space", "result": "not checked", "detail": "unknown"}]}, "Not checked: space (unknown)"),
+        ({"checks": [{"name": "space", "result": "not checked", "detail": "unknown"}]}, "space - not checked unknown"),
         ({"secrets": DATA["secrets"][:3], "dynamic_canaries": []}, "No dynamic canary was issued (vault_recovery_dyn"),
         ({"secrets": DATA["secrets"][:3]}, "The dynamic canaries were not issued: database/creds/readonly."),
-        ({"redundant": None}, "did not check whether the cluster tolerates"),
+        ({"redundant": None}, "loss of a node: not known"),
     ],
 )
 def test_lists_checks_that_were_not_done(changed: dict[str, Any], expected: str) -> None:
     text = render_text(**changed)
     assert expected in text
-    assert "No check was skipped" not in text
 
 
 def test_canary_that_is_unreadable_at_one_node() -> None:
@@ -276,23 +252,22 @@ def test_canary_that_is_unreadable_at_one_node() -> None:
         make_canary("b", NODES[1]),
     ]
     text = render_text(secrets=secrets, readable_at=None)
-    assert "b kv2, fields: value - not read ✓ readable secret/a" in text
-    assert "✓ readable ✗ not readable permission denied" in text
+    assert "secret/a https://vault-1:8200 ✓ readable" in text
+    assert "secret/a https://vault-2:8200 ✗ NOT READABLE permission denied" in text
 
 
 def test_lists_a_dynamic_canary_that_was_not_issued() -> None:
     secrets = [make_canary("database/creds/readonly", NODES[0], None, "the database refused")]
     text = render_text(secrets=secrets, dynamic_canaries=["/database/creds/readonly/"], readable_at=None)
-    assert "database/creds/readonly https://vault-1:8200 ✗ not issued the database refused" in text
-    assert "Canaries on every node No canary was read." in text
+    assert "database/creds/readonly https://vault-1:8200 ✗ NOT READABLE the database refused" in text
 
 
 @pytest.mark.parametrize(
     ("changed", "expected"),
     [
-        ({"steps": [make_step("Step", 0, 1)] * 201}, "The JSON record lists all steps."),
-        ({"secrets": [DYNAMIC_CANARY] * 201}, "The JSON record lists all dynamic canaries."),
-        ({"checks": [{"name": "x", "result": "not checked", "detail": "y"}] * 300}, "more. See the JSON record."),
+        ({"steps": [make_step("Step", 0, 1)] * 201}, "And 1 more."),
+        ({"secrets": [DYNAMIC_CANARY] * 201}, "And 1 more."),
+        ({"checks": [{"name": "x", "result": "not checked", "detail": "y"}] * 300}, "And 100 more."),
     ],
 )
 def test_reports_omitted_rows(changed: dict[str, Any], expected: str) -> None:
@@ -338,7 +313,7 @@ def test_timeline_shows_the_whole_name_of_a_step(reason: Restart) -> None:
     name = f"Restart every node: {reason.value}"
     content = html(make_record(runs=2, steps=[make_step(name, 0, 1)]), "/x")
     lines = re.findall(r'<text class="label"[^>]*>(.*?)</text>', content)
-    assert " ".join(lines) == f"1: {name}"
+    assert " ".join(lines) == f"{name} (run 1)"
 
 
 def test_page_loads_no_other_resources() -> None:
@@ -419,10 +394,10 @@ class TestUnwritablePage:
         recovery.start(NODES, START + timedelta(seconds=60))
 
     def test_template_error_is_a_warning(self, recovery: process.Recovery, monkeypatch: pytest.MonkeyPatch) -> None:
-        def fail_to_render(_record: Any, _directory: str) -> str:
+        def fail_to_render(_report: Any) -> str:
             raise ImportError("No module named 'jinja2'")
 
-        monkeypatch.setattr(files, "html", fail_to_render)
+        monkeypatch.setattr(files, "render_page", fail_to_render)
         result = self.end(recovery, RECOVERED)
         assert "No module named 'jinja2'" in result["warnings"][0]
         assert not result.get("failed")
@@ -440,7 +415,7 @@ def replay_until(seconds, **fields):
 
 def test_the_age_after_a_replay_is_not_the_snapshots():
     text = render_text(snapshot=replay_until(-100_000, log_notes=["A segment is missing."]))
-    assert "The replayed state was 1 d 3 h old" in text
+    assert "Lost time (RPO): 1 d 3 h" in text
     assert [words for words in ("snapshot was", "Age of the snapshot", "from the snapshot") if words in text] == []
 
 

@@ -13,7 +13,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import vote_steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.plan import Plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.progress import QuorumRun
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import summary_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import host_steps as hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import (
     preflight_steps as prepare,
@@ -22,6 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     NeedsRestart,
     RestoreRun,
 )
+from unit.vault.recovery.forms import screen
 from unit.vault.recovery.test_report import make_record
 from unit.vault_api.fake import URL
 
@@ -63,7 +63,7 @@ def test_record_has_the_stop_command_that_failed(start, monkeypatch):
 
 def test_terminal_has_the_result_without_the_steps(start, monkeypatch, capsys):
     record = make_record()
-    result = {"record": record, "summary": summary_lines(record), "record_files": ["a.html"]}
+    result = {"record": record, "summary": screen(record), "record_files": ["a.html"]}
     monkeypatch.setattr(end, "end_run", Mock(return_value=result))
     monkeypatch.setattr(end, "require_canary_step", Mock())
     end.finish(start())

@@ -30,11 +30,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RunResult,
     build_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import result_lines
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from lab.archives import write_archive
 from lab.pki import Authority
+from unit.vault.recovery.forms import screen
 
 IP, OLD_URL = "198.51.100.1", "http://192.0.2.1:8200"
 CONFIG = """
@@ -254,7 +254,7 @@ def test_the_summary_lists_what_is_left_to_do(start, monkeypatch):
     context = start(answer())
     advance(context)
     record = build_record(context.journal, RunResult("recovered", 60), datetime.now(timezone.utc))
-    assert sum("/log/audit.log" in line for line in result_lines(record)) == 1
+    assert screen(record).count("/log/audit.log") == 1
 
 
 def test_a_wrong_login_path_stops_the_recovery_before_a_host_is_changed(start, tmp_path):

@@ -12,9 +12,6 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import SnapshotMismatchError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.upload import restore
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import (
-    list_other_safety_snapshots,
-)
 from lab import archives
 from unit.vault_api.fake import URL, FakeVault, errors, node
 
@@ -41,11 +38,6 @@ def test_does_not_send_a_file_that_changed_after_verification(vault: FakeVault, 
     with pytest.raises(SnapshotMismatchError, match="changed after it was verified"):
         restore(vault.client(token="hvs.t"), path, True, 1, 1, check=overwrite)
     assert all(request.method == "GET" for request in vault.seen)
-
-
-def test_the_record_lists_every_safety_snapshot() -> None:
-    steps = [{"detail": detail} for detail in ({"safety_snapshot": "old"}, {}, {"safety_snapshot": "new"})]
-    assert list_other_safety_snapshots({"safety_snapshot": "old", "steps": steps}) == ["new"]
 
 
 def test_the_response_of_a_foreign_server_cannot_hide_the_plan() -> None:

@@ -22,11 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RECOVERED,
     RecordedSnapshot,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import (
-    duration,
-    markdown,
-    summary_lines,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import duration
+from unit.vault.recovery.forms import markdown, screen
 
 NOW = datetime(2026, 11, 24, 3, 1, tzinfo=timezone.utc)
 STEP = {"name": "Restore", "run": 1, "started_at": "2026-11-24T03:00:00.000+00:00", "seconds": 1.25, "detail": {}}
@@ -136,14 +133,13 @@ def test_duration(seconds: float | None, text: str) -> None:
 
 class TestSummary:
     def test_successful_recovery(self) -> None:
-        lines = summary_lines(make_record())
-        assert "Status: recovered" in lines
-        assert "secret/a at https://vault-1:8200: readable" in lines
-        assert "Recovery time (RTO): 14.2 s (objective 15 min 0 s, met)" in lines
-        assert "Age of the snapshot (RPO): 1 h 0 min" in lines
-        assert "Tolerates the loss of a node: yes" in lines
-        assert "Rejected snapshot /backups/newer.snap: it is cut | short" in lines
-        assert any(line.split() == ["Restore", "1.2"] for line in lines)
+        text = screen(make_record())
+        assert "secret/a | https://vault-1:8200 | readable" in text
+        assert "Recovery time (RTO): 14.2 s (objective 15 min 0 s, met)" in text
+        assert "Age of the snapshot (RPO): 1 h 0 min" in text
+        assert "Tolerates the loss of a node" not in text
+        assert "Rejected snapshot /backups/newer.snap: it is cut | short" in text
+        assert "Restore | 0.0 s | 1.2 s" in text
 
     @pytest.mark.parametrize(
         ("change", "line"),
@@ -152,37 +148,37 @@ class TestSummary:
             ({"rpo_objective": 93600}, "Age of the snapshot (RPO): 1 h 0 min (objective 1 d 2 h, met)"),
             ({"rpo_objective": 60}, "Age of the snapshot (RPO): 1 h 0 min (objective 60.0 s, MISSED)"),
             ({"readable_at": None}, "Recovery time (RTO): not measured (objective 15 min 0 s)"),
-            ({"status": FAILED, "problem": "It broke."}, "Status: failed: It broke."),
+            ({"status": FAILED, "problem": "It broke."}, "[1] It broke."),
             ({"redundant": False}, "Tolerates the loss of a node: NO"),
             (
                 {"redundant": False, "steps": [{**STEP, "detail": {"problem": "2 voters"}}]},
                 "Tolerates the loss of a node: NO: 2 voters",
             ),
             ({"redundant": None}, "Tolerates the loss of a node: not known"),
-            ({"status": FAILED, "snapshot": None}, "Snapshot: no snapshot was chosen"),
+            ({"status": FAILED, "snapshot": None}, "Age of the snapshot (RPO): not measured"),
             (
                 {"snapshot": None, "chosen": {"path": "/c", "taken_at": "2026-11-24T02:00:00+00:00"}},
-                "Snapshot: /c, taken 2026-11-24T02:00:00+00:00",
+                "File on the controller | /c - Taken at | 2026-11-24T02:00:00+00:00",
             ),
             ({"secrets": []}, "Canaries read: NONE: list canary secrets in vault_recovery_canaries"),
             ({"safety_snapshot": "/x/safety.snap"}, "Safety snapshot of the replaced cluster: /x/safety.snap"),
         ],
     )
     def test_verdicts(self, change: dict[str, Any], line: str) -> None:
-        assert line in summary_lines(make_record(**change))
+        assert line in screen(make_record(**change))
+
+    def test_lists_every_safety_snapshot(self) -> None:
+        steps = [{**STEP, "detail": {"safety_snapshot": path}} for path in ("/old", "/new")]
+        text = screen(make_record(safety_snapshot="/old", steps=steps))
+        assert ("another run: /new" in text, "another run: /old" in text) == (True, False)
 
     def test_highlights_an_unreadable_secret(self) -> None:
         secrets = [{**DATA["secrets"][0], "readable": False, "problem": "There is nothing."}]
-        assert "secret/a at https://vault-1:8200: NOT READABLE: There is nothing." in summary_lines(
-            make_record(secrets=secrets)
-        )
+        assert "vault-1:8200 | NOT READABLE | There is nothing." in screen(make_record(secrets=secrets))
 
     def test_steps_have_the_number_of_their_run(self) -> None:
-        lines = summary_lines(make_record(runs=2, steps=[STEP, {**STEP, "run": 2}]))
-        assert [line.split("  ")[0] for line in lines if line.startswith("Restore")] == [
-            "Restore (run 1)",
-            "Restore (run 2)",
-        ]
+        text = screen(make_record(runs=2, steps=[STEP, {**STEP, "run": 2}]))
+        assert text.index("Restore (run 1)") < text.index("Restore (run 2)")
 
 
 class TestMarkdown:
@@ -196,26 +192,18 @@ class TestMarkdown:
                 secrets=[{**DATA["secrets"][0], "path": hostile, "problem": hostile, "fields": [hostile]}],
             )
         )
-        columns = 0
-        for line in page.splitlines():
-            assert line == "" or line[0] in "#|", line
-            cells = line.replace("\\|", "").count("|")
-            if line.startswith("| ---"):
-                columns = cells
-            elif line.startswith("|") and columns and not line.startswith(("| step", "| path", "| check", "| | |")):
-                assert cells == columns, line
-        assert page.count("a\\|b c \\| d \\|") == 8
+        tables = [block.splitlines() for block in page.split("\n\n") if block.startswith("|")]
+        assert [len({line.replace("\\|", "").count("|") for line in lines}) for lines in tables] == [1] * 4
+        assert page.count("a\\|b c \\| d \\|") == 6
 
-    def test_has_the_same_content_as_the_summary(self) -> None:
+    def test_has_the_details(self) -> None:
         page = markdown(
             make_record(secrets=[{**DATA["secrets"][0], "readable": False, "problem": "There is nothing."}])
         )
-        assert page.startswith("# Vault recovery of 2026-11-24T03:00:00")
-        assert "| Recovery time (RTO) | 14.2 s (objective 15 min 0 s, met) |" in page
-        assert "| Restore | 2026-11-24T03:00:00.000+00:00 | 1.2 | leader: https://vault-1:8200 |" in page
-        assert "| secret/a | https://vault-1:8200 | NO | a, b | There is nothing. |" in page
-        assert "| every node responds | passed | 1 nodes |" in page
-        assert page.endswith("|\n")
+        assert page.startswith("# Vault recovery of prod, 2026-11-24 03:00:00 UTC")
+        assert "| Restore | 0.0 s | 1.2 s | leader: https://vault-1:8200 |" in page
+        assert "| secret/a | https://vault-1:8200 | ✗ NOT READABLE | There is nothing. |" in page
+        assert "| every node responds | ✓ passed | 1 nodes |" in page
 
     def test_recovery_without_steps(self) -> None:
         page = markdown(make_record(snapshot=None, steps=[], secrets=[], checks=[]))
@@ -225,7 +213,7 @@ class TestMarkdown:
 @pytest.mark.parametrize(("dependencies", "is_advised"), [({}, True), ({"audit_devices": []}, False)])
 def test_the_review_is_not_advised_without_an_audit_device(dependencies, is_advised) -> None:
     record = make_record(snapshot={**DATA["snapshot"], "manifest": {"dependencies": dependencies}})
-    assert ("review-lost-window.yml" in "".join(summary_lines(record))) is is_advised
+    assert ("review_lost_window" in screen(record)) is is_advised
 
 
 def make_rollback(replaced="prod-id", **detail):
@@ -242,5 +230,4 @@ def test_a_rollback_also_loses_the_writes_during_the_wait_for_its_confirmation(r
 
 @pytest.mark.parametrize("has_other_keys", [True, False])
 def test_a_rollback_across_a_rekey_says_which_shares_are_valid(has_other_keys):
-    lines = summary_lines(make_rollback(has_other_keys=has_other_keys))
-    assert any("rekey" in line for line in lines) is has_other_keys
+    assert ("rekey" in screen(make_rollback(has_other_keys=has_other_keys))) is has_other_keys

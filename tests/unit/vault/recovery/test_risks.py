@@ -97,6 +97,13 @@ def test_names_the_risk(snapshot: dict[str, Any], host: dict[str, Any], expected
     assert risk.stops is stops
 
 
+@pytest.mark.parametrize(("expiry", "is_detail"), [([NOW * 2] * 2, True), ([NOW, NOW * 2], False), ([], False)])
+def test_leases_get_no_caution_if_none_is_about_to_expire(expiry, is_detail):
+    snapshot = {"taken_at": TAKEN, "passport": {"leases": {"db": 2}}, **recorded(lease_expiry={"db": expiry})}
+    [risk] = find_risks(snapshot, {"n1": {}}, {}, NOW)
+    assert risk.is_detail is is_detail
+
+
 @pytest.mark.parametrize(("offset", "stops"), [(60, []), (-61, [False]), (301, [True])])
 def test_clock_of_a_node(offset: int, stops: list[bool]) -> None:
     assert [risk.stops for risk in find_risks({}, {}, {"n1": offset}, NOW)] == stops

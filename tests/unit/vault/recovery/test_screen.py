@@ -7,14 +7,22 @@ from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fact, Level
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import one_plan
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.backup_steps import PROTECT
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.result import build_outcome
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.html_page import html
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import REDUNDANCY_STEP
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import markdown
-from unit.vault.recovery.test_report import DATA, STEP, make_record
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.end_steps import (
+    describe_situation,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import (
+    RunResult,
+    build_record,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import (
+    CERTIFICATE_STEP,
+    REDUNDANCY_STEP,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.result import build_report
+from unit.vault.recovery.forms import html, markdown
+from unit.vault.recovery.test_report import DATA, NOW, STEP, make_record
 
 GOOD = {
     **DATA,
@@ -24,18 +32,24 @@ GOOD = {
 }
 
 
-def conclude(context, **changes):
+def record(context, objective=900, rpo_objective=None, **changes):
     context.state.update(GOOD | changes)
-    return build_outcome(context, make_record(**GOOD | changes))
+    result = RunResult("recovered", objective, rpo_objective, situation=describe_situation(context))
+    return build_record(context.journal, result, NOW)
+
+
+def conclude(context, **changes):
+    return build_report(record(context, **changes))
 
 
 def render(outcome):
-    return [line.text.strip() for line in render_outcome(outcome)]
+    return [line.text.strip() for line in render_brief(outcome)]
 
 
 def test_a_good_headline_says_what_was_observed(start):
-    text = "RECOVERED. Vault has served secrets since 03:00:14 UTC, with 3 voters. Backups run."
-    assert conclude(start()).headline == (text, Level.GOOD)
+    report = conclude(start())
+    assert report.headline == ("RECOVERED.", Level.GOOD)
+    assert report.summary == "Vault has served secrets since 03:00:14 UTC, with 3 voters. Backups run."
 
 
 @pytest.mark.parametrize(
@@ -66,21 +80,42 @@ def test_each_caveat_is_on_the_screen(start, changes, caveat):
     ],
 )
 def test_a_command_addresses_the_recovered_nodes(start, options, command):
-    outcome = conclude(start(inventories=["new hosts"], **options), backups={"running": False, "detail": PROTECT})
+    backups = {"running": False, "detail": "Run protect_vault.", "needs_protect": True}
+    outcome = conclude(start(inventories=["new hosts"], **options), backups=backups)
     assert f"ansible-playbook {command}" in render(outcome)
 
 
-@pytest.mark.parametrize("sentence", ["Then run '{}' there.", "Run in the kit: {}"])
-def test_a_long_command_stays_on_one_line(start, sentence):
-    command = "ansible-playbook one.yml" + " -e a=b" * 20
-    assert any(command in line for line in render(conclude(start(), node_problems=[sentence.format(command)])))
+COMMAND = "ansible-playbook one.yml" + " -e a=b" * 20
+FIX = {"advice": "Run:", "command": COMMAND}
 
 
-def test_a_command_of_the_server_can_be_pasted(start):
-    command = "; ".join(["bao operator raft promote one"] * 5)
-    problem = f"With a token, run: {command}"
-    assert command in render(conclude(start(), node_problems=[problem]))
-    assert command in render(conclude(start(), redundant=False, steps=[{**STEP, "detail": {"problem": problem}}]))
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"rebuild": {"actions": ["Run:"], "command": COMMAND}},
+        {"postcheck": {"problems": [f"Run: {COMMAND}"], "fixes": [FIX], "unchecked": []}},
+    ],
+)
+def test_a_command_has_a_line_of_its_own_and_is_part_of_the_required_action(start, changes):
+    written = record(start(), **changes)
+    assert COMMAND in render(build_report(written))
+    assert written["required_actions"] == [f"Run: {COMMAND}"]
+
+
+def test_a_quotation_stays_on_one_line(start):
+    assert any(COMMAND in line for line in render(conclude(start(), node_problems=[f"Then run '{COMMAND}' there."])))
+
+
+def test_the_handover_is_required_but_is_no_defect(start):
+    steps = [*GOOD["steps"], {**STEP, "name": CERTIFICATE_STEP, "detail": {"expires_at": "2027-02-01"}}]
+    written = record(start(takeover=True), rebuild={}, steps=steps)
+    assert [action.split()[0] for action in written["required_actions"]] == ["Point", "Renew"]
+    assert build_report(written).headline == ("RECOVERED.", Level.GOOD)
+
+
+def test_the_same_step_for_three_nodes_stands_once(start):
+    written = record(start(), rebuild={"todo": ["Copy the plugin."] * 3})
+    assert written["required_actions"] == ["Copy the plugin."]
 
 
 @pytest.mark.parametrize("takeover", [True, False])
@@ -99,6 +134,15 @@ def test_the_plan_shows_a_fact_once_and_the_record_has_the_details(start, capsys
     details = " Detail minutiae" if is_verbose or check_mode else ""
     mode = " (--check: this run changes nothing)" if context.run.check_mode else ""
     assert " ".join(capsys.readouterr().out.split()) == f"First{mode} Data taken 119.0 s ago Seal lost{details}"
-    record = {**make_record(), "plan": context.journal.get(one_plan.OnePlan).list_lines()}
-    assert "minutiae" in markdown(record)
-    assert "minutiae" in html(record, "/")
+    with_plan = {**make_record(), "plan": context.journal.get(one_plan.OnePlan).list_lines()}
+    assert "minutiae" in markdown(with_plan)
+    assert "minutiae" in html(with_plan)
+
+
+@pytest.mark.parametrize(("key_shares", "line"), [([], "Needs 3 key shares."), (["a", "b", "c"], "")])
+def test_the_plan_says_how_many_key_shares_to_bring(start, capsys, key_shares, line):
+    context = start(key_shares=key_shares)
+    context.run.key_threshold = 3
+    one_plan.show(context, "Plan", [])
+    one_plan.add_key_shares(context)
+    assert " ".join(capsys.readouterr().out.split()) == f"Plan {line}".strip()

@@ -31,9 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     RunResult,
     build_record,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.html_page import html
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import RECOVERED
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import markdown
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.plan import PlanInputs, plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot.archive import (
     SnapshotReader,
@@ -55,6 +53,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from hypothesis import example, given
 from hypothesis import strategies as st
 from lab import archives
+from unit.vault.recovery.forms import html, markdown
 
 ORIGIN = Origin("prod", "id-1", "1.21.0", "awskms", "https://vault-1:8200")
 VALID_ARCHIVE = archives.archive()

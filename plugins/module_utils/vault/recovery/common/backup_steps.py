@@ -14,7 +14,6 @@ from ..engine.operations import get_host, list_problems, on_hosts
 from ..engine.run import Operation
 
 _COMMAND = "'ansible-playbook -i INVENTORY custodes.security_dr.protect_vault'"
-PROTECT = f"{_COMMAND} (in a kit: protect-vault.yml)"
 _ACCEPT = (
     "If the next backup is flagged, or warns about another cluster, run 'custodes snapshot --once --accept-flagged' "
     "where it ran."
@@ -77,10 +76,11 @@ def _judge(context: Context) -> Backups:
         working = " or ".join(_list_working(context))
         extent = f"Snapshots are taken only while {working} leads." if working else "No node takes snapshots."
         extent = _describe_unknown(context) or extent
-        detail = f"{extent} {gaps} Unless another host backs up this cluster, run {PROTECT}. {advice}"
-        return Backups(running=False, detail=detail)
+        detail = f"{extent} {gaps} Unless another host backs up this cluster, run protect_vault. {advice}"
+        return Backups(running=False, detail=detail, needs_protect=True)
     if unknown := _describe_unknown(context):
-        return Backups(running=None, detail=f"{unknown} If no new snapshot reaches the store, run {PROTECT}. {advice}")
+        detail = f"{unknown} If no new snapshot reaches the store, run protect_vault. {advice}"
+        return Backups(running=None, detail=detail, needs_protect=True)
     if untested := ", ".join(list_hosts(context)[_MAX_LOGINS:]):
         advice = f"The agent's login was not tested on {untested}. {advice}"
     return Backups(running=True, detail=advice)

@@ -9,14 +9,15 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ....base.errors import Code, CustodesError, RecoveryError, VaultAuthError
+from ....base.times import to_unix_time
 from ....vault_api.mounts.canaries import Reads, read_secrets
 from ...snapshot.chosen import ChosenSnapshot
 from ..engine.context import Context
 from ..engine.facts import PostcheckResult
 from ..engine.stored import Stored
 from ..report.record import CANARY_STEP
+from ..report.result import describe_service
 from .postcheck import check_cluster
-from .result import describe_service
 
 
 @dataclass
@@ -62,7 +63,17 @@ def record_reads(context: Context, reads: Reads) -> None:
     context.journal.get(Findings).canary_code = _get_code(reads)
     context.record(CANARY_STEP, {"secrets": _describe(context, reads)})
     if all(secret["readable"] for secret in context.state["secrets"]):
-        context.say([f"{describe_service(context)}."])
+        context.say([f"{_describe_service(context)}."])
+
+
+def _describe_service(context: Context) -> str:
+    state = context.state
+    readable_at = state.get("readable_at")
+    return describe_service(
+        state.get("product") or "Vault",
+        to_unix_time(readable_at) if readable_at else None,
+        has_temporary_certificates=bool(state.get("rebuild", {}).get("temporary_ca")),
+    )
 
 
 def _describe(context: Context, reads: Reads) -> list[dict[str, Any]]:
@@ -113,6 +124,7 @@ def _check_dependencies(context: Context) -> PostcheckResult:
     found = context.clean(found)
     return {
         "problems": [context.hide(problem) for problem in found["problems"]],
+        "fixes": found.get("fixes", []),
         "leases": found["leases"],
         "unchecked": [context.hide(subject) for subject in found["unchecked"]],
     }

@@ -6,18 +6,19 @@
 from __future__ import annotations
 
 from datetime import datetime, timezone
+from pathlib import Path
 from typing import Any
 
-from ....report.terminal import render_outcome
+from ....report.terminal import render_brief, render_lines
 from ..engine.context import Context
 from ..report.builder import RunResult
 from ..report.files import require_canary_step, write_metrics, write_record
+from ..report.next_steps import Situation
 from ..report.record import RECOVERED
-from ..report.summary import result_lines
+from ..report.result import build_report
 from .lock_steps import unlock
 from .newer_command import build_command
 from .one_plan import OnePlan
-from .result import build_outcome
 
 
 def finish(context: Context) -> None:
@@ -25,9 +26,10 @@ def finish(context: Context) -> None:
     require_canary_step(context.journal)
     result = end_run(context, RECOVERED)
     context.outcome["record"] = result["record"]
+    report = build_report(context.clean(result["record"]))
     if context.terminal.is_verbose:
-        context.say(result_lines(result["record"]))
-    context.show(render_outcome(build_outcome(context, context.clean(result["record"]))))
+        context.show(render_lines(report))
+    context.show(render_brief(report))
     context.say([f"Record: {result['record_files'][-1]} (also .json and .md)"])
 
 
@@ -38,6 +40,23 @@ def discard(context: Context) -> None:
     context.outcome["ended"] = True
 
 
+def describe_situation(context: Context) -> Situation:
+    """Return what the commands of the next steps depend on."""
+    settings = context.settings
+    has_current_kit = settings.is_in_kit and context.takes_over and not context.state.get("has_incomplete_takeover")
+    has_new_machines = "rebuild" in context.state and context.takes_over
+    machines = "pods" if context.run.kubernetes else "hosts"
+    is_usual_directory = context.directory in (Path.cwd() / "vault-recovery", Path.cwd() / "vault-failover")
+    return Situation(
+        is_in_kit=settings.is_in_kit,
+        inventories=() if has_current_kit else settings.inventories,
+        is_copy=context.takes_over is False,
+        new_machines=machines if has_new_machines else "",
+        moves_clients=bool(settings.failover_command),
+        directory="" if is_usual_directory else str(context.directory),
+    )
+
+
 def end_run(context: Context, status: str, problem: str | None = None, title: str | None = None) -> dict[str, Any]:
     """Write the record and the metrics, and return the result of `write_record`. `title` names the failed step."""
     settings = context.settings
@@ -45,7 +64,16 @@ def end_run(context: Context, status: str, problem: str | None = None, title: st
     command = build_command(context) if status == RECOVERED else ""
     plan = context.journal.get(OnePlan).list_lines()
     run_result = RunResult(
-        status, settings.rto, settings.rpo, problem, title, settings.versions, command, settings.variable_warnings, plan
+        status,
+        settings.rto,
+        settings.rpo,
+        problem,
+        title,
+        settings.versions,
+        command,
+        settings.variable_warnings,
+        plan,
+        describe_situation(context),
     )
     result = write_record(context.journal, run_result, now)
     if not context.run.check_mode:

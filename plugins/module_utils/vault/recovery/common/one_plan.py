@@ -58,6 +58,13 @@ def add(context: Context, facts: Iterable[Fact]) -> None:
             context.show(render_facts([Fact(fact.label, text)]))
 
 
+def add_key_shares(context: Context) -> None:
+    """Say how many key shares to bring, unless a variable has them."""
+    count = context.run.key_threshold
+    if count and not context.settings.key_shares:
+        add(context, [Fact("Needs", f"{count} key share{'s' * (count != 1)}.")])
+
+
 def label(name: str, texts: Iterable[str]) -> list[Fact]:
     """Return a fact with this label for each text."""
     return [Fact(name, text) for text in texts]

@@ -8,10 +8,12 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import asdict
 from typing import Any
 
 from ....base.errors import VaultApiError, VaultError, VaultPermissionError, VaultProxyError
 from ....base.times import parse_time
+from ....report.model import Fix
 from ....vault_api.client import VaultClient
 from ....vault_api.mounts.consistency import avoid_standby_reads
 from ....vault_api.mounts.dead import is_dead
@@ -42,6 +44,7 @@ class Postcheck:
 
     Attributes:
         problems: one message for each part that does not work.
+        fixes: ``advice`` and ``command`` of those problems that have a command.
         unchecked: the checks that could not run, with the reason.
         leases: lease counts for each path: ``in_snapshot``, ``revoked``, and ``not_revoked`` (expired, but still
             present).
@@ -51,11 +54,12 @@ class Postcheck:
         self._pod_program = pod_program
         self._survey, self._snapshot, self._passport = survey, snapshot, get_passport(snapshot)
         self.problems: list[str] = []
+        self.fixes: list[dict[str, str]] = []
         self.unchecked: list[str] = []
         self.leases: list[dict[str, Any]] = []
 
     def run(self, started_at: int, namespaces: bool, databases: bool) -> dict[str, Any]:
-        """Run all checks, and return `problems`, `unchecked` and `leases`.
+        """Run all checks, and return `problems`, `fixes`, `unchecked` and `leases`.
 
         Args:
             started_at: Unix time of the start of the recovery. Leases issued later are not from the snapshot.
@@ -83,7 +87,7 @@ class Postcheck:
                 self._check_connections(path)
         if "namespaces" in self._snapshot.get("key_counts", ()):
             self.unchecked.append("mounts in child namespaces")
-        return {"problems": self.problems, "unchecked": self.unchecked, "leases": self.leases}
+        return {"problems": self.problems, "fixes": self.fixes, "unchecked": self.unchecked, "leases": self.leases}
 
     @contextmanager
     def _checking(self, subject: str) -> Iterator[None]:
@@ -109,7 +113,8 @@ class Postcheck:
 
     def _check_namespaces(self) -> None:
         try:
-            self.problems += [f"The namespace {name} is sealed. {_UNSEAL}" for name in self._find_sealed("")]
+            if sealed := [f"The namespace {name} is sealed." for name in self._find_sealed("")]:
+                self.problems.append(" ".join([*sealed, _UNSEAL]))
         except VaultError as error:
             if count := self._passport["sealed_namespaces"]:
                 self.problems.append(f"Namespaces with their own seal: {count}. The restore sealed them. {_UNSEAL}")
@@ -166,12 +171,15 @@ class Postcheck:
                 continue
             program, config = self._pod_program, shlex.quote(f"{path}config")
             # A write replaces the whole configuration, so the command repeats the other settings.
-            self.problems.append(
+            fix = Fix(
                 f"The mount {path} {'has' if has_token else 'may have'} a token_reviewer_jwt from the snapshot. If its "
                 "service account was recreated, as with the namespace, every login there gets 403. In that case, save "
-                f"a new token of that account in FILE, and run: {program} read -format=json -field=data {config} | "
-                f"{program} write {config} - token_reviewer_jwt=@FILE"
+                "a new token of that account in FILE, and run:",
+                f"{program} read -format=json -field=data {config} | "
+                f"{program} write {config} - token_reviewer_jwt=@FILE",
             )
+            self.problems.append(str(fix))
+            self.fixes.append(asdict(fix))
 
     def _has_reviewer_token(self, mount: str) -> bool | None:
         """Return None if the server is too old to report it."""

@@ -10,16 +10,27 @@ from typing import Any, TypedDict
 from ...snapshot.chosen import ChosenSnapshot
 
 
-class PostcheckResult(TypedDict):
-    """The findings about the restored cluster."""
+class _Fixes(TypedDict, total=False):
+    fixes: list[dict[str, str]]
+
+
+class PostcheckResult(_Fixes):
+    """The findings about the restored cluster. `fixes` has the advice and the command of some problems."""
 
     problems: list[str]
     unchecked: list[str]
     leases: list[dict[str, Any]]
 
 
-class Backups(TypedDict):
-    """Whether the recovered cluster has backups, or None if that is not known. `detail` has the next step."""
+class _Protection(TypedDict, total=False):
+    needs_protect: bool
+
+
+class Backups(_Protection):
+    """Whether the recovered cluster has backups, or None if that is not known.
+
+    `detail` has the next step. With `needs_protect`, its command is protect_vault.
+    """
 
     running: bool | None
     detail: str
@@ -32,7 +43,7 @@ class Rebuild(TypedDict, total=False):
         has_seal: the servers have a seal stanza.
         ca_file: the file in the recovery directory that verifies the nodes, or "" for the system's CAs.
         temporary_ca, chains, requests: empty unless hosts have temporary certificates.
-        actions: what the operator must do about the certificates.
+        actions, command: what the operator must do about the certificates, and the command for it.
         todo: what the operator must set up around the new servers.
         is_installing: Helm has begun to install the release of the pods, and has not finished.
     """
@@ -45,6 +56,7 @@ class Rebuild(TypedDict, total=False):
     chains: dict[str, str]
     requests: dict[str, list[str]]
     actions: list[str]
+    command: str
 
 
 class Failover(TypedDict, total=False):

@@ -106,6 +106,7 @@ def plan(context: Context) -> None:
         label = one_plan.DETAIL if seal["result"] == PASSED else "Seal"
         facts.append(Fact(label, f"Seal key on {member.name}: {seal['result']}. {seal['detail']}"))
     one_plan.show(context, f"Make {sites.site} the active site", facts)
+    one_plan.add_key_shares(context)
 
 
 def _check_cluster(context: Context) -> bool:

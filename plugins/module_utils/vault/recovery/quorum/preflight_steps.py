@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import Any
 
 from ....base.errors import CustodesError, QuorumError
-from ....report.model import Fact
+from ....report.model import CAUTION, Fact
 from ....vault_api.client import VaultClient
 from ..common import lock_steps, one_plan
 from ..common.address_check import check_addresses
@@ -18,7 +18,6 @@ from ..common.login_check import login_problems
 from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes
 from ..engine.run import Operation
-from ..report.summary import CAUTION
 from . import pods
 from .observation import check_quorum
 from .plan import NOTHING, RECOVER, Plan
@@ -97,6 +96,7 @@ def plan(context: Context) -> None:
         run.key_threshold = found.key_threshold or 1
     context.save({"product": found.product or context.state.get("product")})
     one_plan.show(context, "Recover the quorum", _describe_plan(found))
+    one_plan.add_key_shares(context)
 
 
 def _describe_plan(found: Plan) -> list[Fact]:

@@ -130,6 +130,7 @@ def _require_action(context: Context, problem: str) -> None:
     sentences = [
         f"Clients reject the nodes, whose certificates are from the temporary CA in {context.directory / _CA_FILE}.",
         context.hide(problem),
-        f"To install real ones, run in the kit: {command}{files}",
+        "To install real ones, run in the kit:",
     ]
     context.state["rebuild"]["actions"] = [" ".join(filter(None, sentences))]
+    context.state["rebuild"]["command"] = command + files

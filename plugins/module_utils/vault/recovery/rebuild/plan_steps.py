@@ -18,7 +18,6 @@ from ...node.origin_query import query_nodes
 from ...node.server.saved import Entry, select
 from ...snapshot.passport import get_passport
 from ..common import one_plan
-from ..common.prompts import lacks_key_shares
 from ..engine.context import Context
 from ..restore import escrow_steps, preflight_steps
 from ..restore.origin import check_origin
@@ -148,8 +147,7 @@ def plan(context: Context) -> None:
 def show(context: Context, target: str, facts: Iterable[Fact]) -> None:
     """Show the plan of a run that builds its servers."""
     one_plan.show(context, name_recovery(context, target), [*iter_data(context), *facts])
-    if lacks_key_shares(context.run, context.settings):
-        one_plan.add(context, [Fact("Needs", f"{context.run.key_threshold} key shares.")])
+    one_plan.add_key_shares(context)
     preflight_steps.show_risks(context, find_risks(context.state["chosen"], {}, {}, time.time()))
     one_plan.add(context, _iter_purposes(context))
 

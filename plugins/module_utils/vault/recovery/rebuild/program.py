@@ -60,7 +60,7 @@ def choose_programs(plan: HostPlan, machine: str, available: Collection[str], bi
     for entry in select(server["entries"], "large"):
         if entry is not program and (problem := _find_problem(entry, machine, available)):
             server["entries"].remove(entry)
-            plan["todo"].append(f"Copy {entry['path']} to {plan['node_id']} yourself: the saved file {problem}.")
+            plan["todo"].append(f"Copy {entry['path']} to each new node yourself: the saved file {problem}.")
     return plan
 
 

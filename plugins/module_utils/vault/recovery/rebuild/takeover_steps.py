@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ..common.backup_steps import PROTECT
 from ..engine.context import Context
 from ..engine.facts import Backups
 from ..engine.operations import on_hosts
@@ -53,12 +52,14 @@ def note_takeover(context: Context) -> None:
     """Record whether the backups run. The data is readable, so a problem does not fail the recovery."""
     (result,) = context.answers
     sentences = [f"The store has the new snapshot {result['snapshot']}."] if result["snapshot"] else []
+    has_lost_hosts = "rebuild" in context.state and bool(context.run.hosts)
     if result["problem"]:
-        sentences += [result["problem"], f"To finish the takeover, run {PROTECT}."]
-    elif "rebuild" in context.state and context.run.hosts:
-        sentences.append("The logins of the lost hosts stay valid until you run protect-vault.yml.")
+        sentences += [result["problem"], "To finish the takeover, run protect_vault."]
+    elif has_lost_hosts:
+        sentences.append("The logins of the lost hosts stay valid until you run protect_vault.")
     detail = context.hide(" ".join([*sentences, *result["notes"]]))
-    backups = Backups(running=bool(result["snapshot"]), detail=detail)
+    needs_protect = bool(result["problem"]) or has_lost_hosts
+    backups = Backups(running=bool(result["snapshot"]), detail=detail, needs_protect=needs_protect)
     context.record(
         "Take over the backups",
         {"backups": backups, "has_incomplete_takeover": bool(result["problem"])},

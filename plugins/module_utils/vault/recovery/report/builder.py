@@ -18,7 +18,8 @@ from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.manifest import known_product
 from ..engine.facts import PostcheckResult
 from ..engine.journal import Journal
-from .record import CHOICE_STEP, RECORD_FORMAT, RECOVERED, SAFETY_STEP, RecoveryRecord, Step
+from .next_steps import Situation, iter_repairs, plan_steps, read_steps
+from .record import CHOICE_STEP, HANDOVER, RECORD_FORMAT, RECOVERED, REPAIR, SAFETY_STEP, RecoveryRecord, Step
 
 
 @dataclass(frozen=True)
@@ -34,6 +35,7 @@ class RunResult:
         versions: versions of Ansible and other programs, by name.
         newer_command: the command that restores a newer state than this recovery has, or "".
         plan: the plan of this run, with its details.
+        situation: what the commands of the next steps depend on.
     """
 
     status: str
@@ -45,6 +47,7 @@ class RunResult:
     newer_command: str = ""
     variable_warnings: Sequence[str] = ()
     plan: Sequence[str] = ()
+    situation: Situation = field(default_factory=Situation)
 
 
 def build_record(journal: Journal, run_result: RunResult, now: datetime) -> RecoveryRecord:
@@ -110,7 +113,6 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         "redundant": data.get("redundant"),
         "plan": list(run_result.plan),
         "checks": data.get("checks") or [],
-        "required_actions": [name_product(message, product) for message in _list_actions(data)],
         "risks": data.get("risks") or [],
         "postcheck": data.get("postcheck") or PostcheckResult(problems=[], unchecked=[], leases=[]),
         "secrets": data.get("secrets") or [],
@@ -142,6 +144,10 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["failover"]["fenced_at"] = failover.get("fenced_at")
         record["failover"]["missing_entries"] = failover.get("missing_entries")
         record["failover"]["set_aside"] = [f"{host}:{path}" for host, path in data.get("outdated_data", {}).items()]
+    if data.get("rebuild", {}).get("temporary_ca"):
+        record["has_temporary_certificates"] = True
+    record["next_steps"] = plan_steps(record, list(iter_repairs(data)), run_result.situation)
+    record["required_actions"] = list(map(str, read_steps(record, REPAIR, HANDOVER)))
     return record
 
 
@@ -180,29 +186,3 @@ def _describe_rejection(rejection: Mapping[str, Any]) -> dict[str, str]:
         "path": rejection.get("path") or f"{rejection['store']}/{rejection['name']}",
         "problem": rejection["problem"],
     }
-
-
-def _list_actions(journal: Mapping[str, Any]) -> list[str]:
-    """Return a message for each part of the recovered cluster that does not work."""
-    node_problems = [f"Found before the restore: {message}" for message in journal.get("node_problems") or []]
-    if journal.get("generate_root_enabled"):
-        node_problems.append("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
-    if tampering := (journal.get("chosen") or {}).get("tampering"):
-        node_problems.append(tampering)
-    if (journal.get("snapshot") or {}).get("escrow"):
-        node_problems.append(
-            "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
-            "KMS, follow the runbook vault-kms-lost.md. Delete the folder downloads beside the record, because the "
-            "shares unseal the snapshot in it."
-        )
-    if (journal.get("snapshot") or {}).get("dropped_leases"):
-        node_problems.append(
-            "When the clients have logged in again, run 'vault write -f auth/token/tidy'. It removes the accessors of "
-            "the tokens that were left out, and revokes their dynamic secrets."
-        )
-    node_problems += journal.get("rebuild", {}).get("actions", ())
-    node_problems += journal.get("rebuild", {}).get("todo", ())
-    if journal.get("has_incomplete_takeover"):
-        node_problems.append("Finish the takeover, as the line about the backups describes.")
-    node_problems += (journal.get("failover") or {}).get("actions", ())
-    return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]

@@ -15,12 +15,16 @@ from ....base.disk.files import new_file, write_json
 from ....base.errors import FileError, RecoveryError
 from ....base.host import textfile
 from ....base.playbooks import playbook_lock
+from ....report.markdown import render_markdown
+from ....report.model import Report
+from ....report.page import render_page
+from ....report.terminal import render_lines
 from ..engine.journal import Journal
 from .builder import RunResult, build_record
 from .diagnosis import explain_failure
-from .html_page import html
-from .record import CANARY_STEP, RECOVERED, RecoveryRecord
-from .summary import markdown, render_metrics, summary_lines
+from .record import CANARY_STEP, RECOVERED
+from .result import build_report
+from .summary import render_metrics
 
 
 def write_record(
@@ -38,16 +42,17 @@ def write_record(
         problem = explain_failure(run_result.problem, journal.data.get("snapshot"), logs)
         run_result = replace(run_result, problem=problem)
     record = build_record(journal, run_result, now)
-    result: dict[str, Any] = {"record": record, "summary": summary_lines(record)}
+    report = build_report(record, str(journal.directory))
+    result: dict[str, Any] = {"record": record, "summary": [line.text for line in render_lines(report)]}
     if not journal.writes:
         return result
     stem = journal.directory / f"recovery-{now:%Y%m%dT%H%M%SZ}"
     files = [stem.with_suffix(".json"), stem.with_suffix(".md")]
     write_json(files[0], record)
     with new_file(files[1]) as file:
-        file.write(markdown(record).encode(errors="backslashreplace"))
+        file.write(render_markdown(report).encode(errors="backslashreplace"))
     page = stem.with_suffix(".html")
-    if warning := _write_page(page, record):
+    if warning := _write_page(page, report):
         result["warnings"] = [warning]
     else:
         files.append(page)
@@ -74,10 +79,10 @@ def require_canary_step(journal: Journal) -> None:
     )
 
 
-def _write_page(page: Path, record: RecoveryRecord) -> str | None:
-    """Write the record as an HTML page. Returns the reason if it fails, otherwise None."""
+def _write_page(page: Path, report: Report) -> str | None:
+    """Write the report as an HTML page. Returns the reason if it fails, otherwise None."""
     try:
-        text = html(record, str(page.parent))
+        text = render_page(report)
         with new_file(page) as file:
             file.write(text.encode())
     except Exception as error:  # noqa: BLE001  Even a full disk must not fail a successful recovery.

@@ -25,6 +25,8 @@ REDUNDANCY_STEP = "Tolerates the loss of a node"
 CERTIFICATE_STEP = "Install certificates of the cluster's own PKI"
 COMMAND_STEP = "Move the clients"
 
+REPAIR, HANDOVER, ROUTINE = "repair", "handover", "routine"
+
 
 class _Changes(TypedDict, total=False):
     replay: Replay
@@ -54,6 +56,14 @@ class Step(TypedDict):
     run: int
     seconds: float
     detail: dict[str, Any]
+
+
+class NextStep(TypedDict):
+    """A step that remains for the operator. `kind` is REPAIR, HANDOVER or ROUTINE."""
+
+    kind: str
+    advice: str
+    command: str
 
 
 class CanaryRead(TypedDict, total=False):
@@ -97,7 +107,14 @@ class RecoveryRecord(TypedDict, total=False):
     nodes: list[str]
     """API addresses of the nodes."""
     required_actions: list[str]
-    """Steps that remain for the operator."""
+    """The steps of the kinds ``repair`` and ``handover`` in ``next_steps``, each as one text."""
+    next_steps: list[NextStep]
+    """Steps that remain for the operator, each with ``advice``, ``command`` and ``kind``. The kind is ``repair`` for a
+    part that does not work, ``handover`` for the clients and the renewal of certificates, and ``routine`` for the
+    backups and the review of the lost window. Missing before 1.5.0.
+    """
+    has_temporary_certificates: bool
+    """(Internal) Clients reject the nodes."""
     dynamic_canaries: list[str]
     """(Internal) The canaries that issue credentials."""
     versions: dict[str, object]
@@ -173,7 +190,7 @@ _EARLIER_RESTORE_STEPS = {"Begin the restore": "begun", "Wait for the Raft peers
 
 
 def read_record(path: Path) -> RecoveryRecord:
-    """Return a record that has ``restore`` and ``cluster_id``. Raises FileNotFoundError and FileError."""
+    """Return a record with the fields that the first release lacked. Raises FileNotFoundError and FileError."""
     record = read_json(path)
     check_format(record, path, RECORD_FORMAT)
     if "restore" not in record:
@@ -184,6 +201,10 @@ def read_record(path: Path) -> RecoveryRecord:
         states = [_EARLIER_RESTORE_STEPS.get(step.get("name")) for step in record.get("steps") or ()]
         record["restore"] = next(filter(None, reversed(states)), None)
         record.setdefault("cluster_id", ((record.get("snapshot") or {}).get("manifest") or {}).get("cluster_id"))
+        unknown = dict.fromkeys(("failed_task", "rpo_objective_seconds", "rpo_met"))
+        empty: dict[str, list[Any]] = {"risks": [], "required_actions": [], "dynamic_canaries": []}
+        postcheck = PostcheckResult(problems=[], unchecked=[], leases=[])
+        record = {"product": "Vault", "postcheck": postcheck, **unknown, **empty, **record}
     return cast("RecoveryRecord", record)
 
 

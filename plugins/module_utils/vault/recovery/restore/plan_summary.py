@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ....base.times import format_time, parse_time
-from ....report.model import Fact
+from ....report.model import CAUTION, Fact
 from ....vault_api.nodes.health import NodeState
 from ...catalog import passed_over
 from ...node.check_results import NOT_CHECKED
@@ -19,7 +19,7 @@ from ...snapshot.passport import get_passport
 from ..common.one_plan import label
 from ..engine.context import Context
 from ..report.record import RecoveryRecord
-from ..report.summary import CAUTION, describe_age
+from ..report.summary import describe_age
 from .plan import INITIALIZE, REPLACE, Plan, PlanInputs
 from .progress import RestoreRun
 

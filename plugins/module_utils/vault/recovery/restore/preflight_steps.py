@@ -16,7 +16,7 @@ from typing import Any, cast
 from ....base.errors import CustodesError, RecoveryError, SnapshotError
 from ....base.hiding.redaction import hide_url
 from ....base.times import format_utc
-from ....report.model import Fact
+from ....report.model import CAUTION, Fact
 from ....vault_api.login import generate_root
 from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.nodes.cluster import read_cluster
@@ -40,7 +40,6 @@ from ..engine.pod_locks import check_pods
 from ..engine.run import Operation, Question
 from ..engine.settings import LEASES, TARGET_TOKEN
 from ..report.record import CHOICE_STEP
-from ..report.summary import CAUTION
 from . import newer_state, plan_summary
 from .host_steps import refuse_without_restart
 from .identity import identify
@@ -230,6 +229,7 @@ def plan(context: Context) -> None:
     else:
         details = one_plan.label(one_plan.DETAIL, result["summary"])
         _show_plan(context, [*plan_summary.iter_nodes(context, result), *details])
+        one_plan.add_key_shares(context)
     if run.action not in (VERIFY, NOTHING):
         _check_restart(context)
     context.record(
@@ -369,7 +369,7 @@ def _assess(context: Context, chosen: ChosenSnapshot, checks: list[dict[str, Any
 
 def show_risks(context: Context, risks: Iterable[Risk]) -> None:
     """Add the risks to the plan."""
-    one_plan.add(context, [Fact(CAUTION, risk.message) for risk in risks])
+    one_plan.add(context, [Fact(one_plan.DETAIL if risk.is_detail else CAUTION, risk.message) for risk in risks])
 
 
 def judge_risks(context: Context, risks: Sequence[Risk]) -> None:

@@ -1,0 +1,128 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide what remains for the operator after a recovery. The record keeps these steps, and every form shows them."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ....report.commands import format_playbook, format_variable
+from ....report.model import Fix
+from ....vault_api.products import OPENBAO, name_product
+from ...snapshot.manifest import known_dependencies
+from .record import CERTIFICATE_STEP, HANDOVER, RECOVERED, REPAIR, ROUTINE, NextStep, RecoveryRecord
+from .summary import get_detail, is_lossless
+
+_VALID_AGAIN = "Access that was withdrawn after the recovered state is valid again."
+
+
+@dataclass(frozen=True)
+class Situation:
+    """What only the run knows. The defaults suit a user's own playbook, and the record of an earlier release.
+
+    Attributes:
+        inventories: those that a command needs to address the recovered nodes.
+        is_copy: the operator has said that the nodes do not replace production.
+        new_machines: ``hosts`` or ``pods`` if these are new and replace production, or else "".
+        moves_clients: vault_failover_command has moved the clients.
+        directory: that of the record, if review_lost_window would not find it.
+    """
+
+    is_in_kit: bool = False
+    inventories: Sequence[str] = ()
+    is_copy: bool = False
+    new_machines: str = ""
+    moves_clients: bool = False
+    directory: str = ""
+
+
+def plan_steps(record: RecoveryRecord, repairs: Sequence[Fix], situation: Situation) -> list[NextStep]:
+    """Return each step once, for the record."""
+    kinds = dict.fromkeys(repairs, REPAIR)
+    if record["status"] == RECOVERED:
+        kinds |= dict.fromkeys(_iter_handover(record, situation), HANDOVER)
+        kinds |= dict.fromkeys(_iter_routine(record, situation), ROUTINE)
+    product = record["product"]
+    return [
+        NextStep(kind=kind, advice=name_product(fix.advice, product), command=fix.command)
+        for fix, kind in kinds.items()
+    ]
+
+
+def read_steps(record: RecoveryRecord, *kinds: str) -> list[Fix]:
+    """Return the steps of these kinds. A record from before 1.5.0 has only the sentences of its repairs."""
+    steps = record.get("next_steps")
+    if steps is None:
+        steps = plan_steps(record, list(map(Fix, record.get("required_actions", ()))), Situation())
+    return [Fix(step["advice"], step["command"]) for step in steps if step["kind"] in kinds]
+
+
+def iter_repairs(journal: Mapping[str, Any]) -> Iterator[Fix]:
+    """Yield a step for each part of the recovered cluster that does not work."""
+    postcheck, snapshot, rebuild = (journal.get(name) or {} for name in ("postcheck", "snapshot", "rebuild"))
+    with_command = {str(fix): fix for fix in (Fix(**fields) for fields in postcheck.get("fixes", ()))}
+    yield from (with_command.get(problem, Fix(problem)) for problem in postcheck.get("problems", ()))
+    yield from (Fix(f"Found before the restore: {message}") for message in journal.get("node_problems") or ())
+    if journal.get("generate_root_enabled"):
+        yield Fix("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
+    if tampering := (journal.get("chosen") or {}).get("tampering"):
+        yield Fix(tampering)
+    if snapshot.get("escrow"):
+        yield Fix(
+            "The cluster has a Shamir seal now, and needs the recovery key shares at every restart. To return to a "
+            "KMS, follow the runbook vault-kms-lost.md. Delete the folder downloads beside the record, because the "
+            "shares unseal the snapshot in it."
+        )
+    if snapshot.get("dropped_leases"):
+        program = "bao" if journal.get("product") == OPENBAO else "vault"
+        yield Fix(
+            "When the clients have logged in again, remove the accessors of the tokens that were left out. This also "
+            "revokes their dynamic secrets:",
+            f"{program} write -f auth/token/tidy",
+        )
+    yield from (Fix(advice, rebuild.get("command", "")) for advice in rebuild.get("actions", ()))
+    yield from map(Fix, rebuild.get("todo", ()))
+    if journal.get("has_incomplete_takeover"):
+        yield Fix("Finish the takeover, as the line about the backups describes.")
+    yield from map(Fix, (journal.get("failover") or {}).get("actions", ()))
+
+
+def _iter_handover(record: RecoveryRecord, situation: Situation) -> Iterator[Fix]:
+    if record.get("failover", {}).get("moves") and not situation.moves_clients:
+        yield Fix(f"Point your clients to site {record['failover']['to'].upper()}, unless they follow the leader.")
+    elif situation.new_machines:
+        yield Fix(f"Point your clients to the new {situation.new_machines}.")
+    if expires_at := get_detail(record, CERTIFICATE_STEP, "expires_at"):
+        yield Fix(f"Renew the nodes' certificates before {expires_at}. Nothing renews them.")
+
+
+def _iter_routine(record: RecoveryRecord, situation: Situation) -> Iterator[Fix]:
+    backups = record.get("backups")
+    if backups and backups["detail"]:
+        protect = format_playbook("protect_vault", situation.inventories, is_in_kit=situation.is_in_kit)
+        yield Fix(f"Backups: {backups['detail']}", protect if backups.get("needs_protect") else "")
+    if record["snapshot"]["path"] and not is_lossless(record):
+        yield _advise_on_access(record, situation)
+
+
+def _advise_on_access(record: RecoveryRecord, situation: Situation) -> Fix:
+    if situation.is_copy:
+        # The kit's command would address production.
+        return Fix(f"Protect or delete this copy. {_VALID_AGAIN}")
+    dependencies = known_dependencies(record["snapshot"]["manifest"] or {})
+    may_have_audit_log = dependencies["audit_devices"] or "audit_devices" in dependencies["unreadable"]
+    if not may_have_audit_log:
+        return Fix(
+            f"{_VALID_AGAIN} No audit device has logged it. Notify the security team, and withdraw it from your "
+            "own records (runbook lost-window.md)."
+        )
+    command = format_playbook("review_lost_window", is_in_kit=situation.is_in_kit)
+    if not situation.is_in_kit:
+        command += " -e @lost-window.yml"
+    if situation.directory:
+        command += f" -e {shlex.quote(format_variable('vault_lost_window_recovery', situation.directory))}"
+    return Fix("Review the withdrawn access that is valid again (runbook lost-window.md):", command)
