@@ -42,6 +42,7 @@ def create_static_seal():
 STATIC = create_static_seal()
 SHAMIR_PORT, AUTO_PORT = 8200, 8300
 SHAMIR_CHECK = ["curl", "--fail", "--max-time", "2", f"http://127.0.0.1:{SHAMIR_PORT}/v1/sys/health"]
+UNKNOWN = "/usr/local/sbin/unknown"
 UNITS = {
     "base.service": "[Service]\nExecStart=/bin/sleep infinity",
     "disk.service": "[Service]\nExecStart=/bin/sleep infinity",
@@ -102,6 +103,7 @@ def host(tmp_path_factory):
             host.write(f"/etc/systemd/system/{name}", text)
         host.configure("ca", SHAMIR_PORT)
         host.configure("vault", AUTO_PORT, seal=STATIC)
+        host.write(UNKNOWN, "#!/usr/bin/python3")
         host.write("/usr/local/sbin/outage", "#!/bin/sh\nsystemctl stop issuer")
         host.write("/usr/local/sbin/block", f"#!/bin/sh\nnft -f /etc/block-{SHAMIR_PORT}.nft")
         rule = f"type filter hook input priority 0; tcp dport {SHAMIR_PORT} reject;"
@@ -127,8 +129,10 @@ def host(tmp_path_factory):
         [["/usr/local/sbin/outage"], ["true"], ["true"]],
         [["nft", "list", "tables"], ["systemctl", "restart", "ca"], ["true"]],
         [["sh", "-c", "kill $(cat /run/ca.pid)"], ["true"], ["true"]],
-        [["/opt/unknown"], ["true"], SHAMIR_CHECK],
-        [["/opt/unknown"], ["true"], ["systemctl", "is-active", "ca"]],
+        [[UNKNOWN], ["true"], SHAMIR_CHECK],
+        [[UNKNOWN], ["true"], ["systemctl", "is-active", "ca"]],
+        [[UNKNOWN], ["true"], ["bash", "-c", f"echo > /dev/tcp/127.0.0.1/{SHAMIR_PORT}"]],
+        [[UNKNOWN], ["true"], ["true"]],
     ],
     ids=str,
 )
@@ -221,3 +225,21 @@ def test_an_active_unit_that_does_not_answer_is_not_rolled_back(host):
     assert "127.0.0.1:80 " in str(message)
     host.sh("rm /run/broken; systemctl restart web")
     assert host.call("roll_back", "web", 30)["fault"]["rolled_back_by"] == "drill"
+
+
+def test_a_port_in_the_range_of_the_kernel_counts_if_the_service_takes_it_again(host):
+    servers = "python3 -m http.server 0 & cd /srv/site && exec python3 -m http.server 41200"
+    host.write("/etc/systemd/system/high.service", f"[Service]\nExecStart=/bin/sh -c '{servers}'")
+    host.sh("mkdir /srv/site; touch /srv/site/health; systemctl start high")
+    host.wait(41200, 200, "/health")
+    host.call("inject", "high", 600, 30)
+    host.sh("rm /srv/site/health; systemctl start high")
+    host.wait(41200, 404, "/health")
+    assert "HTTP 404" in str(host.call("roll_back", "high", 0))
+    host.sh("touch /srv/site/health")
+    assert host.call("roll_back", "high", 30)["changed"]
+
+
+def test_the_rehearsal_refuses_a_rollback_whose_program_is_missing(host):
+    fault = [["systemctl", "stop", "web"], ["/opt/missing"], ["true"]]
+    assert "/opt/missing is not an executable" in str(host.call("would_inject", fault))

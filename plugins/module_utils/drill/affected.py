@@ -18,6 +18,10 @@ from .vault_servers import Server, find_servers, list_api_ports, why_unsafe_to_s
 
 _CONTAINER_RUNTIMES = {*CONTAINER_PROGRAMS, "dockerd", "containerd", "crio", "k3s"}
 _ASKS_VAULT = re.compile(r"/v1/sys/(health|seal-status|leader)|\b(vault|bao) status\b")
+_UNREADABLE = (
+    "The drill cannot tell what the commands of this fault do. It reads only shell scripts, and programs such as "
+    "systemctl, nft and ip."
+)
 
 
 class Affected(NamedTuple):
@@ -40,13 +44,24 @@ def find_affected(fault: Fault, run: Run) -> Affected:
     units = list_stopping_units(run, effects.units)
     running = find_servers()
     servers = [server for server in running if _is_stopped(server, effects, units)]
-    # The commands do not show how the fault works, but it ends the service that its check asks.
-    if not effects.units and not effects.blocks_network:
-        servers += [server for server in _find_checked(fault.check, running, run) if server not in servers]
+    _require_auto_unseal(servers)
+    if effects.units or effects.blocks_network:
+        return Affected(units, servers)
+    # The commands do not show how the fault works. It ends the service that its check asks, and may end any other.
+    try:
+        suspects = _find_checked(fault.check, running, run)
+        if not effects.stops_containers:
+            suspects += [server for server in running if server.is_service_of_host]
+        _require_auto_unseal(suspects)
+    except DrillError as error:
+        raise DrillError(f"{_UNREADABLE} {error}") from None
+    return Affected(units, [server for server in running if server in servers or server in suspects])
+
+
+def _require_auto_unseal(servers: Sequence[Server]) -> None:
     for server in servers:
         if reason := why_unsafe_to_stop(server):
             raise make_refusal(server.label, reason)
-    return Affected(units, servers)
 
 
 def _is_stopped(server: Server, effects: Effects, units: Sequence[Unit]) -> bool:
@@ -65,7 +80,7 @@ def _find_checked(check: Sequence[str], servers: Sequence[Server], run: Run) -> 
     """Return the servers that a check command asks. Raises DrillError if it asks one that is not on this host."""
     statements = list(list_statements(check))
     text = "\n".join(" ".join(statement) for statement in statements)
-    ports = {int(port) for port in re.findall(r"[: ](\d{2,5})\b", text)}
+    ports = {int(port) for port in re.findall(r"[:/ ](\d{2,5})\b", text)}
     names = [statement[-1] for statement in statements if "is-active" in statement]
     units = list_stopping_units(run, names)
     checked = [server for server in servers if any(unit.contains(server.pid) for unit in units)]

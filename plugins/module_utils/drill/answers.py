@@ -17,7 +17,7 @@ from ..net import transport
 from . import vault_servers
 from .affected import Affected
 from .fault_commands import Run
-from .units import list_processes, read_units
+from .units import Unit, list_processes, read_units
 
 _TIMEOUT = 3
 _READINESS_PATHS = ("/ready", "/-/ready", "/health")
@@ -27,8 +27,7 @@ _READINESS_PATHS = ("/ready", "/-/ready", "/health")
 def note_answers(affected: Affected) -> dict[str, Any]:
     """Return the active ``units``, the ``vault_servers`` and the ``ports``, for the state of the fault."""
     vault_pids = {server.pid for server in affected.servers}
-    pids = [pid for pid in list_processes() if any(unit.contains(pid) for unit in affected.units)]
-    ports = [_note_port(host, port) for host, port in _list_listeners(set(pids) - vault_pids)]
+    ports = [_note_port(host, port) for host, port in _list_listeners(_list_pids(affected.units) - vault_pids)]
     return {
         "units": affected.active_units,
         "vault_servers": [server.identity for server in affected.servers],
@@ -42,13 +41,27 @@ def why_different(run: Run, answers: Mapping[str, Any]) -> str:
 
 
 def _list_differences(run: Run, answers: Mapping[str, Any]) -> Iterator[str]:
-    for unit in read_units(run, answers.get("units", ())):
+    units = read_units(run, answers.get("units", ()))
+    for unit in units:
         if not unit.is_active:
             yield f"{unit.name} is not active."
     for identity in answers.get("vault_servers", ()):
         yield _compare_vault(identity)
+    listeners = _list_listeners(_list_pids(units))
     for noted in answers.get("ports", ()):
-        yield _compare_port(noted["host"], noted["port"], noted["statuses"])
+        # If the kernel has chosen a port, the service has another one after its restart.
+        is_given_up = _may_be_random(noted["port"]) and (noted["host"], noted["port"]) not in listeners
+        if not is_given_up:
+            yield _compare_port(noted["host"], noted["port"], noted["statuses"])
+
+
+def _list_pids(units: Sequence[Unit]) -> set[int]:
+    return {pid for pid in list_processes() if any(unit.contains(pid) for unit in units)}
+
+
+def _may_be_random(port: int) -> bool:
+    first, last = map(int, Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split())
+    return first <= port <= last
 
 
 def _compare_vault(identity: Sequence[str]) -> str:
@@ -109,9 +122,7 @@ def _list_listeners(pids: set[int]) -> list[tuple[str, int]]:
     for table in Path("/proc/net").glob("tcp*"):
         listeners += parse_tcp([table.read_bytes()], frozenset())[0]
     own = [listener for listener in listeners if f"socket:[{listener.inode}]" in handles]
-    # A port that the kernel has chosen is another one after a restart.
-    first, last = map(int, Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split())
-    return sorted({(_get_host(one.address), one.port) for one in own if not first <= one.port <= last})
+    return sorted({(_get_host(one.address), one.port) for one in own})
 
 
 def _get_host(packed: bytes) -> str:

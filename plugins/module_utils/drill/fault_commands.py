@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 import subprocess
 from collections.abc import Callable, Sequence
@@ -46,7 +47,10 @@ class Fault:
     NOT_IN_EFFECT: ClassVar[str] = "The fault had no effect"
 
     def prepare(self, run: Run, _like_timer: Sequence[str]) -> Fault:
-        """Return the fault to inject, and change nothing. Raises DrillError if the service is not healthy."""
+        """Return the fault to inject, and change nothing. Raises DrillError if it cannot work, or is not safe."""
+        for program in (self.inject[0], self.rollback[0]):
+            if os.path.isabs(program) and not os.access(program, os.X_OK):
+                raise DrillError(f"{program} is not an executable file on this host. Install it, or correct the fault.")
         problem = self.why_unhealthy(run)
         if problem:
             raise DrillError(f"{problem} {REPAIR_FIRST}")

@@ -47,6 +47,12 @@ class Server(NamedTuple):
             return not self.control_group.endswith(".service")
 
     @property
+    def is_service_of_host(self) -> bool:
+        """Whether a unit of this host runs the server, other than the unit that runs the drill itself."""
+        is_own_unit = self.control_group == read_control_group(os.getpid())
+        return self.control_group.endswith(".service") and not (is_own_unit or self.is_in_container)
+
+    @property
     def label(self) -> str:
         """The server, for a message."""
         group = self.control_group.rpartition("/")[2]
