@@ -171,7 +171,7 @@ class RecoveryRecord(TypedDict, total=False):
     step. Missing if the run has not checked it. See docs/reference/recovery-checks.md#the-backups.
     """
     postcheck: PostcheckResult
-    """(Internal) The checks after the restore."""
+    """``unchecked`` lists the checks after the restore that could not run. The other keys can change."""
     secrets: list[CanaryRead]
     """(Internal) The reads of the canaries."""
     steps: list[Step]
