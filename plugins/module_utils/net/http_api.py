@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import ssl
 from base64 import b64encode
@@ -12,9 +13,9 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, Optional
 from urllib.parse import unquote, urlsplit
-from urllib.request import getproxies_environment, proxy_bypass_environment  # type: ignore[attr-defined]
 
 from . import deadline
+from .proxies import find_https_proxy
 from .tls import create_tls_context
 from .transport import Deadline, HttpError, Response, Url, exchange, prepare
 
@@ -47,7 +48,7 @@ def request(
         raise HttpError("request", f"A header for {peer.address}, such as the token, contains an invalid character.")
     is_tls = peer.scheme == "https"
     context = (context or create_tls_context(None)) if is_tls else None
-    proxy = _find_proxy(url) if use_proxy and is_tls else None
+    proxy = _find_proxy(peer) if use_proxy and is_tls else None
     send = prepare(method, body, headers, max_bytes, needs_body=True)
     try:
         sock = connect((peer.host, peer.port), timeout) if connect else None
@@ -73,11 +74,10 @@ def _split_url(url: str, name: str) -> Url:
     raise HttpError("request", f"{name} is not a valid URL.")
 
 
-def _find_proxy(url: str) -> Optional[tuple[Url, str]]:
-    """Return the proxy that the environment specifies for an https URL, by the rules of urllib."""
-    # On macOS, reading the system's proxy settings kills a forked process.
-    proxy = getproxies_environment().get("https")
-    if not proxy or proxy_bypass_environment(urlsplit(url).netloc):
+def _find_proxy(peer: Url) -> Optional[tuple[Url, str]]:
+    """Return the proxy that the environment specifies for an https URL, and its header line with credentials."""
+    proxy = find_https_proxy(os.environ, peer.host, peer.port)
+    if not proxy:
         return None
     login, _separator, address = proxy.split("://", 1)[-1].rpartition("@")
     header = f"Proxy-Authorization: Basic {b64encode(unquote(login).encode()).decode()}\r\n" if ":" in login else ""

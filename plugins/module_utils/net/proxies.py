@@ -37,6 +37,13 @@ def is_direct(environ: Mapping[str, str], host: str, port: int) -> bool:
     return any(_matches(entry.strip(), host.lower(), port) for entry in entries if entry.strip())
 
 
+def find_https_proxy(environ: Mapping[str, str], host: str, port: int) -> str:
+    """Return the URL of the proxy for a TLS connection, or ""."""
+    if is_direct(environ, host, port):
+        return ""
+    return environ.get(find_variable(environ, "https_proxy"), "")
+
+
 def _matches(entry: str, host: str, port: int) -> bool:
     if entry == "*":
         return True

@@ -16,7 +16,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ..net.addresses import get_aws_domain
-from ..net.proxies import find_variable, is_direct
+from ..net.proxies import find_https_proxy
 
 METADATA_SERVICE = "169.254.169.254:80"
 SDK_VARIABLES = ("AWS_", "AZURE_", "GOOGLE_", "VAULT_LICENSE", "VAULT_TRANSIT_SEAL_", "SSL_CERT_")
@@ -166,9 +166,9 @@ class Seal:
 
     def get_proxy(self, host: str, port: int = 443) -> str:
         """Return the URL of the HTTP proxy through which the server reaches a host, or ""."""
-        if host.startswith(_METADATA_HOSTS) or is_direct(self.environment, host, port):
+        if host.startswith(_METADATA_HOSTS):
             return ""
-        return self.environment.get(find_variable(self.environment, "https_proxy"), "")
+        return find_https_proxy(self.environment, host, port)
 
     def _has(self, name: str) -> bool:
         return bool(self.options.get(name) or self.environment.get(name))

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 import socket
 import threading
 import time
@@ -365,15 +366,25 @@ def test_api_request_uses_the_proxy_of_the_environment_on_demand(
     context = transport._create_tls_context(str(authority.ca_file))
     with serving(OK, authority.issue("good")) as server, serving(refuse) as proxy:
         url = make_url(server, "https")
-        monkeypatch.setenv("https_proxy", f"http://bob:a%40b@127.0.0.1:{proxy.port}/")
-        monkeypatch.setenv("no_proxy", "")
-        assert http_api.request("GET", url, 5, 9, context=context).body == b"ready"
+        monkeypatch.setenv("HTTPS_PROXY", f"http://bob:a%40b@127.0.0.1:{proxy.port}/")
+        monkeypatch.setenv("NO_PROXY", "other.invalid")
         with pytest.raises(transport.HttpError, match="403"):
-            http_api.request("GET", url, 5, 9, context=context, use_proxy=True)
-        monkeypatch.setenv("no_proxy", "127.0.0.1")
+            http_api.request("GET", "https://logs.invalid", 5, 9, context=context, use_proxy=True)
         assert http_api.request("GET", url, 5, 9, context=context, use_proxy=True).body == b"ready"
     (head,) = heads
     assert b"\r\nProxy-Authorization: Basic Ym9iOmFAYg==\r\n" in head
+
+
+@pytest.mark.parametrize(
+    ("host", "use_proxy", "expected"),
+    [("10.1.2.3", True, None), ("127.0.0.1", True, None), ("192.0.2.1", True, "upper"), ("192.0.2.1", False, None)],
+)
+def test_api_request_chooses_its_proxy_as_the_vault_client_does(host, use_proxy, expected, monkeypatch) -> None:
+    """The exchange is simulated, so nothing is sent."""
+    monkeypatch.setattr(os, "environ", {"HTTPS_PROXY": "upper", "https_proxy": "lower", "no_proxy": "10.0.0.0/8"})
+    monkeypatch.setattr(http_api, "exchange", lambda _peer, _send, _context, _deadline, proxy, sock: proxy)
+    proxy = http_api.request("GET", f"https://{host}:9200", 5, 9, use_proxy=use_proxy)
+    assert (proxy and proxy[0].host) == expected
 
 
 @pytest.mark.parametrize(("path", "token"), [("/secret x", "a"), ("/", "secret\n")])
