@@ -12,8 +12,9 @@ from typing import Any
 
 from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import collect_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import collect_shares, read_answer
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import read_answer
 
 SPEC = {"prompt": {"type": "str", "required": True}, "key_threshold": {"type": "int", "default": 0}}
 
@@ -39,7 +40,10 @@ class ActionModule(Action):
         prompt = f"[{self._task.get_name()}]\n{options['prompt']}"
         answer = ""
         try:
-            answer = collect_shares(_ask, prompt, options["key_threshold"])
+            if options["key_threshold"]:
+                answer = collect_shares(_ask, prompt, options["key_threshold"])
+            elif (typed := _ask(prompt)).strip():
+                answer = typed.strip("\n")
         except AnsiblePromptNoninteractive:
             display.warning("Not waiting for response to prompt as stdin is not interactive")
         except AnsiblePromptInterrupt:

@@ -29,7 +29,7 @@ options:
   key_threshold:
     description:
       - Number of key shares to ask for. The task prompts again until it has that many, and returns all answers.
-      - An empty answer or an invalid share ends the prompts.
+      - An empty answer ends the prompts. After an invalid share, the task asks for that answer again.
     type: int
     default: 0
   prompt:

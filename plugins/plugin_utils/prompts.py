@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import select
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
@@ -17,7 +17,6 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ProtectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import decode_text
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import count_missing
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import ASKING
 
 QUIET_SECONDS = 0.5
@@ -74,14 +73,3 @@ def ask(question: str, is_secret: bool) -> str | None:
         return None
     except AnsiblePromptInterrupt:
         raise ProtectionError("The prompt was interrupted.") from None
-
-
-def collect_shares(read: Callable[[str], str], prompt: str, key_threshold: int) -> str:
-    """Ask until the answers have this number of key shares, or until one is empty. Return them as lines."""
-    answers = []
-    while (answer := read(prompt).strip("\n")).strip():
-        answers.append(answer)
-        if not (missing := count_missing(answers, key_threshold)):
-            break
-        prompt = f"Enter the next key share ({missing} more), or nothing to stop"
-    return "\n".join(answers)

@@ -5,17 +5,14 @@
 
 from __future__ import annotations
 
-from functools import cache
+from functools import cache, partial
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Question
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
-    describe_invalid,
-    find_key_shares,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import collect_shares
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import TaskProgress
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask, collect_shares
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 
 
 def open_terminal(progress: TaskProgress) -> Terminal:
@@ -40,7 +37,7 @@ def open_terminal(progress: TaskProgress) -> Terminal:
 def _ask(question: Question) -> str | None:
     text, choices = question["text"], question["choices"]
     if "key_threshold" in question:
-        return collect_shares(_read_whole_shares, text, question["key_threshold"])
+        return collect_shares(partial(ask, is_secret=True), text, question["key_threshold"])
     while (answer := ask(text, question["is_secret"])) is not None:
         if not choices:
             return answer.strip()
@@ -50,11 +47,3 @@ def _ask(question: Question) -> str | None:
             return choice
         text = f"That is none of the choices. {question['text']}"
     return None
-
-
-def _read_whole_shares(text: str) -> str:
-    """A cut share must not end the run, because all key holders would have to type again."""
-    answer = ask(text, True) or ""
-    while problem := describe_invalid(find_key_shares(answer), "that answer"):
-        answer = ask(f"{problem} Repeat the answer, or enter nothing to stop", True) or ""
-    return answer

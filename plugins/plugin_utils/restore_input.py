@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import fields, replace
+from functools import partial
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
@@ -19,7 +20,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     needs_age_key,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import find_key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
+    collect_shares,
+    find_key_shares,
+)
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 
 _RECOVERY = ("store", "other_stores", "age_identity", "snapshot_candidates", "seal", "auth", "namespace", "canaries")
@@ -62,7 +66,5 @@ def ask_seal_secret(node: NodeOptions) -> NodeOptions:
 
 def ask_key_shares() -> list[str]:
     """Return the shares that their holders type in turn."""
-    shares: list[str] = []
-    while answer := ask(f"Key share {len(shares) + 1}. Leave it empty after the last share", True):
-        shares += find_key_shares(answer)
-    return shares
+    question = "Key share 1. Leave it empty after the last share"
+    return find_key_shares(collect_shares(partial(ask, is_secret=True), question))

@@ -10,11 +10,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ...base.errors import CustodesError, ProtectionError
+from ...base.errors import ProtectionError
 from ...notify import heartbeat
 from ...settings.declaration import Options
 from ...vault_api.login.auth import find_token
-from ...vault_api.login.key_shares import parse_key_shares
+from ...vault_api.login.key_shares import collect_shares, parse_key_shares
 from ..stores.spec import StoreSpec
 from .destinations.storage import choose_heartbeat_proxy
 from .run import Run
@@ -99,16 +99,10 @@ class Interview:
 
     def ask_key_shares(self, purpose: str, threshold: int) -> list[str]:
         """Return enough key shares, or none. Raises VaultConfigError for an invalid variable."""
-        shares = parse_key_shares(self._run.settings.key_shares, KEY_SHARES)
-        # The holders of the shares may take turns.
-        while self._run.settings.key_shares is None and len(shares) < threshold:
-            answer = self.ask(f"{purpose} ({len(shares)} of {threshold} entered). Leave it empty to skip")
-            if not answer:
-                break
-            try:
-                shares = parse_key_shares(shares + parse_key_shares(answer, "the answer"))
-            except CustodesError as error:
-                self._run.say(str(error))
+        given = self._run.settings.key_shares
+        if given is None:
+            given = collect_shares(self.ask, f"{purpose} ({threshold} needed). Leave it empty to skip", threshold)
+        shares = parse_key_shares(given, KEY_SHARES)
         self.secrets += shares
         return shares if len(shares) >= threshold else []
 

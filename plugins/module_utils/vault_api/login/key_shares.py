@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Optional
 
 from ...base.errors import VaultConfigError
@@ -77,10 +77,27 @@ def parse_key_shares(value: object, source: str = "key_shares") -> list[str]:
     return drop_repeated(shares)
 
 
-def count_missing(value: object, threshold: int) -> int:
-    """Return how many more shares to ask for. After an invalid share, the answer is 0, so that its error follows."""
-    shares = find_key_shares(value)
-    return max(threshold - len(drop_repeated(shares)), 0) if all(map(_decode, shares)) else 0
+def collect_shares(ask: Callable[[str], Optional[str]], question: str, threshold: Optional[int] = None) -> str:
+    """Ask the key holders in turn, until they have entered `threshold` distinct shares, or an empty answer.
+
+    Returns:
+        The valid answers as lines. An invalid one is asked for again, so that the other holders need not type again.
+    """
+    answers: list[str] = []
+    while answer := (ask(question) or "").strip():
+        if problem := describe_invalid(find_key_shares(answer), "that answer"):
+            question = f"{problem} Repeat the answer, or enter nothing to stop"
+            continue
+        answers.append(answer)
+        shares = find_key_shares(answers)
+        if threshold is None:
+            question = f"Key share {len(shares) + 1}. Leave it empty after the last share"
+            continue
+        missing = threshold - len(drop_repeated(shares))
+        if missing <= 0:
+            break
+        question = f"Enter the next key share ({missing} more), or nothing to stop"
+    return "\n".join(answers)
 
 
 def _decode(share: str) -> Optional[bytes]:

@@ -6,13 +6,14 @@
 import base64
 import hashlib
 import json
+from unittest.mock import Mock
 
 import pytest
 import yaml
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
-    count_missing,
+    collect_shares,
     parse_key_shares,
 )
 from ansible_collections.custodes.security_dr.plugins.modules import vault_unseal
@@ -113,5 +114,15 @@ def test_output_without_a_share_is_not_taken_as_unset():
 
 def test_holders_take_turns_until_there_are_enough_distinct_shares():
     answers = [SHARES[0], SHARES[0], f"Unseal Key 2: {SHARES[1]}", SHARES[2]]
-    assert [count_missing(answers[:count], 3) for count in range(1, 5)] == [2, 2, 1, 0]
-    assert count_missing([SHARES[0], "typo"], 3) == 0
+    ask = Mock(side_effect=[*answers[:2], SHARES[1][:30], *answers[2:]])
+    assert collect_shares(ask, "Shares", 3).splitlines() == answers
+    questions = [call.args[0] for call in ask.call_args_list]
+    for question, words in zip(questions, ["Shares", "2 more", "2 more", "Repeat the answer", "1 more"], strict=True):
+        assert words in question
+
+
+@pytest.mark.parametrize("last", ["", " ", None])
+def test_without_a_threshold_only_an_empty_answer_ends_the_questions(last):
+    ask = Mock(side_effect=[*SHARES[:3], last])
+    assert collect_shares(ask, "Shares").split() == list(SHARES[:3])
+    assert ask.call_args.args[0].startswith("Key share 4.")
