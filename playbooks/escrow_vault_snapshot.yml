@@ -69,7 +69,7 @@
   vars:
     __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
     __vault_escrow_entered_shares: "{{ hostvars['localhost'].__vault_escrow_prompt.user_input | default('') | custodes.security_dr.key_shares('the answer') }}"
-    __vault_escrow_remote: "{{ inventory_hostname != hostvars['localhost'].inventory_hostname }}"
+    __vault_escrow_remote: "{{ not lookup('custodes.security_dr._is_controller') }}"
     __vault_escrow_paths:
       vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
       work_directory: "{{ vault_escrow_work_directory | default('') }}"

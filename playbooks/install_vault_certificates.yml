@@ -68,14 +68,14 @@
     - name: Show the notes about the agents and the kit
       ansible.builtin.debug:
         msg: "{{ __vault_takeover_result.notes }}"
-      when: inventory_hostname == hostvars['localhost'].inventory_hostname and __vault_takeover_result.notes is truthy
+      when: lookup('custodes.security_dr._is_controller') and __vault_takeover_result.notes is truthy
 
     - name: Fail if the agents or the kit were not updated
       ansible.builtin.fail:
         msg: >-
           The nodes have their new certificates, but the backups may have stopped. {{ __vault_takeover_result.problem }}
           Fix the cause, and run the playbook again in the recovery kit.
-      when: inventory_hostname == hostvars['localhost'].inventory_hostname and __vault_takeover_result.problem is truthy
+      when: lookup('custodes.security_dr._is_controller') and __vault_takeover_result.problem is truthy
 
     - name: Show the result
       ansible.builtin.debug:
@@ -83,7 +83,7 @@
       vars:
         nodes: "{{ groups['vault'] | select('in', ansible_play_hosts) | join(', ') }}"
         installed: "INSTALLED. The new certificates are on {{ nodes }}. Nothing renews them, so set up their renewal."
-      when: inventory_hostname == hostvars['localhost'].inventory_hostname
+      when: lookup('custodes.security_dr._is_controller')
 
 - name: Repeat the warnings about the variables
   ansible.builtin.import_playbook: plays/_repeat_warnings.yml

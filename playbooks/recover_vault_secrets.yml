@@ -44,7 +44,7 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    __vault_secrets_is_local: "{{ inventory_hostname == hostvars['localhost'].inventory_hostname }}"
+    __vault_secrets_is_local: "{{ lookup('custodes.security_dr._is_controller') }}"
     __vault_secrets_configured: >-
       {{ vault_secrets_store | default([]) | custodes.security_dr.stores('vault_secrets_store', controller=__vault_secrets_is_local)
       or vault_recovery_store | default([]) | custodes.security_dr.stores('vault_recovery_store', controller=__vault_secrets_is_local)

@@ -39,7 +39,7 @@
       custodes.security_dr._vault_kit_servers:
         hosts: "{{ __save_servers_nodes }}"
       register: __save_servers_written
-      when: inventory_hostname == hostvars['localhost'].inventory_hostname
+      when: lookup('custodes.security_dr._is_controller')
 
     - name: Record in the store which cluster the kit describes
       custodes.security_dr._bundled:

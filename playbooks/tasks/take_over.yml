@@ -37,7 +37,7 @@
         step: prepare
       register: __vault_takeover_prepared
       no_log: true
-      when: inventory_hostname == hostvars['localhost'].inventory_hostname
+      when: lookup('custodes.security_dr._is_controller')
 
     - name: Install the Python packages with pip
       ansible.builtin.include_role:
@@ -67,4 +67,4 @@
   custodes.security_dr._vault_takeover:
     step: report
   register: __vault_takeover_result
-  when: inventory_hostname == hostvars['localhost'].inventory_hostname
+  when: lookup('custodes.security_dr._is_controller')

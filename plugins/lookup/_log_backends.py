@@ -51,7 +51,7 @@ from ansible_collections.custodes.security_dr.plugins.filter._operator_path impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import ALIASES, Access
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import ca_files
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate, read_variable
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate, is_controller, read_variable
 
 _LISTS = {"searches": Access.list_searches, "indices": Access.list_indices, "addresses": Access.list_addresses}
 
@@ -76,7 +76,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         if term == "certificates":
             outputs = {alias: read(f"fluent_bit_{alias}") for alias in ca_files.COPY_NAMES}
             return ca_files.read_certificates(outputs, resolve)
-        return _LISTS[term](Access(read, resolve, from_controller=query_host == "localhost"))
+        return _LISTS[term](Access(read, resolve, from_controller=is_controller(variables, query_host)))
 
 
 def _find_shared_search(alias: str, hosts: Sequence[str], variables: Mapping[str, Any]) -> dict[str, Any]:

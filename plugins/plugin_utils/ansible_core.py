@@ -132,6 +132,10 @@ def without_verbosity() -> Iterator[None]:
         vars(display).update(levels)
 
 
-def is_controller(task_vars: Mapping[str, Any]) -> bool:
-    """Return whether the task's host is localhost. Ansible gives that role to an inventory's 127.0.0.1 or ::1."""
-    return bool(task_vars["inventory_hostname"] == task_vars["hostvars"]["localhost"]["inventory_hostname"])
+def is_controller(task_vars: Mapping[str, Any], host: str = "") -> bool:
+    """Return whether a host, or else the task's host, is localhost.
+
+    Ansible gives that role to an inventory's 127.0.0.1 or ::1.
+    """
+    name = host or task_vars["inventory_hostname"]
+    return name in ("localhost", task_vars["hostvars"]["localhost"]["inventory_hostname"])

@@ -30,3 +30,11 @@ def test_the_metadata_names_the_oldest_version():
     roles = [yaml.safe_load(file.read_text()) for file in ROOT.glob("roles/*/meta/main.yml")]
     assert {role["galaxy_info"]["min_ansible_version"] for role in roles} == {ansible_core.OLDEST}
     assert f'requires_ansible: ">={ansible_core.OLDEST}.0"' in (ROOT / "meta/runtime.yml").read_text()
+
+
+@pytest.mark.parametrize(
+    ("host", "expected"), [("", False), ("vault-1", False), ("localhost", True), ("127.0.0.1", True)]
+)
+def test_the_controller_may_have_another_name_in_the_inventory(host, expected):
+    variables = {"inventory_hostname": "vault-1", "hostvars": {"localhost": {"inventory_hostname": "127.0.0.1"}}}
+    assert ansible_core.is_controller(variables, host) is expected
