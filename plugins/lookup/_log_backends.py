@@ -51,7 +51,11 @@ from ansible_collections.custodes.security_dr.plugins.filter._operator_path impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import ALIASES, Access
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import ca_files
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate, is_controller, read_variable
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
+    evaluate,
+    is_controller,
+    read_variable,
+)
 
 _LISTS = {"searches": Access.list_searches, "indices": Access.list_indices, "addresses": Access.list_addresses}
 

@@ -36,6 +36,9 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.custodes.security_dr.plugins.filter._pods import pods
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    RestoreOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
     Reader,
@@ -75,6 +78,6 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
 def _list_options() -> list[str]:
     """The role's other variables can differ for each host."""
-    of_run = {"failover", *(field.name for field in fields(Settings))}
+    of_run = {"drill", "failover", *(field.name for field in (*fields(Settings), *fields(RestoreOptions)))}
     declared = [name.removeprefix(_PREFIX) for name in list_role_variables("vault_recovery")]
     return [name for name in declared if name in of_run] + list(_OTHER_VARIABLES)

@@ -21,6 +21,7 @@ from lab.playbook import Origin, Playbook, accessors, make_origin
 from lab.processes import wait_for
 from lab.quorum import QuorumRecovery
 from lab.recovery import Killed
+from lab.recovery_settings import change_settings
 from lab.seed import seed
 from lab.vault import VaultNode
 
@@ -81,9 +82,7 @@ class QuorumLoss:
         variables = self.playbook(directory, *lost).variables
         options = {name: variables[f"vault_recovery_{name}"] for name in ("key_shares", "auth", "canaries")}
         cluster, inventory = self.origin.cluster, self.origin.inventory
-        return QuorumRecovery.of_cluster(
-            cluster, inventory, directory / "quorum", quorum_lost=self.names(*lost), **options
-        )
+        return QuorumRecovery.of_cluster(cluster, inventory, directory / "quorum", lost=self.names(*lost), **options)
 
     def locks(self) -> list[Path]:
         """Return the locks on the hosts."""
@@ -350,7 +349,7 @@ def test_emptied_nodes_of_an_active_site_b_vote_again(lab, tmp_path):
     recovery = QuorumRecovery.of_cluster(cluster, inventory, tmp_path / "run", **options)
     hosts = recovery.settings.hosts
     names = [hosts[1].name, hosts[2].name, standby.name]
-    recovery.settings = replace(recovery.settings, hosts=hosts[:3], production=hosts, quorum_lost=names)
+    recovery.settings = change_settings(recovery.settings, hosts=hosts[:3], production=hosts, lost=names)
 
     result = recovery.run()
     assert result.rc == 0, result.output
@@ -379,7 +378,7 @@ def test_promoted_non_voters_stay_voters(lab: Lab, tmp_path: Path) -> None:
     lost.kill()
 
     def recovery(name, **login):
-        options = {"quorum_lost": ["vault-1"], "key_shares": cluster.keys, "auth": login, "canaries": [seeded.canary]}
+        options = {"lost": ["vault-1"], "key_shares": cluster.keys, "auth": login, "canaries": [seeded.canary]}
         return QuorumRecovery.of_cluster(cluster, inventory, tmp_path / name, **options)
 
     role = seeded.recovery

@@ -272,7 +272,7 @@ class World:
             self.cluster,
             self.origin.inventory,
             self.directory / "quorum",
-            quorum_lost=["vault-2", "vault-3"],
+            lost=["vault-2", "vault-3"],
             key_shares=self.shares,
             auth={"token": self.origin.root_token},
             canaries=[self.origin.seed.canary],

@@ -6,16 +6,20 @@
 
 import json
 import time
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import raft_data as directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import lock_node
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.peers_json import write_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    QuorumOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 
 from .recovery import Recovery
+from .recovery_settings import change_settings
 
 
 @dataclass
@@ -39,12 +43,12 @@ class QuorumRecovery(Recovery):
         ]
         defaults = Settings(
             directory=str(path),
-            quorum=True,
+            procedure=QuorumOptions(),
             hosts=hosts,
             ca_cert=str(cluster.ca_file),
             generate_root_enabled=cluster.opens_generate_root,
         )
-        return cls(replace(defaults, **settings), variables)
+        return cls(change_settings(defaults, **settings), variables)
 
     def answer(self, operation, terminal, check):
         """Do what the action vault_recovery_request does."""

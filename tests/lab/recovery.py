@@ -30,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import search_log
 
 from .playbook import Finished, Origin
+from .recovery_settings import change_settings
 
 
 class Killed(BaseException):
@@ -94,7 +95,7 @@ class Recovery:
             dynamic_canaries=list(origin.seed.dynamic_canaries),
             redundancy_timeout=0,
         )
-        return cls(replace(defaults, **settings), variables)
+        return cls(change_settings(defaults, **settings), variables)
 
     @property
     def directory(self) -> Path:
@@ -117,7 +118,7 @@ class Recovery:
         For a step on hosts, that is after the operations. The functions in `after` follow the step's code. If a
         function raises Killed, the status is -9.
         """
-        settings, lines = replace(self.settings, **overrides), []
+        settings, lines = change_settings(self.settings, **overrides), []
         self._run, self._commands = None, []
         try:
             with mock.patch.object(BaseStep, "perform", _with_hooks(before or {}, after or {})):

@@ -34,6 +34,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.single_secrets import RECORD
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    RestoreOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.bubblewrap import find_obstacle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node import find_program
@@ -144,7 +147,7 @@ def _read_settings(variables: Options) -> Settings:
         store=source["stores"][0],
         other_stores=source["stores"][1:],
         snapshot=source["snapshot"],
-        seal_lost=to_bool(variables.get("vault_recovery_seal_lost", False)),
+        procedure=RestoreOptions(seal_lost=to_bool(variables.get("vault_recovery_seal_lost", False))),
         accept_unauthenticated_log=to_bool(variables.get("vault_recovery_accept_unauthenticated_log", False)),
     )
 

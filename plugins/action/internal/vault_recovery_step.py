@@ -44,6 +44,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     hide_secrets,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.inventory import Inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    ProcedureOptions,
+    QuorumOptions,
+    ReplaceOptions,
+    RestoreOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
     Host,
     Settings,
@@ -90,8 +96,13 @@ _TYPES: dict[str, dict[str, Any]] = {
     "bool | None": {"type": "bool"},
     "str | None": {"type": "str"},
 }
+_PREFIXES: dict[type[Any], str] = {RestoreOptions: "", QuorumOptions: "quorum_", ReplaceOptions: "replace_"}
+"""The prefix that a procedure's own options have among the options of this action."""
 _OPTIONS = {
     **{field.name: _TYPES[str(field.type)] for field in fields(Settings) if field.type in _TYPES},
+    **{prefix + field.name: _TYPES[str(field.type)] for kind, prefix in _PREFIXES.items() for field in fields(kind)},
+    "quorum": {"type": "bool"},
+    "replaces_node": {"type": "bool"},
     "kubernetes": PODS_SPEC,
     "drill": {"type": "dict"},
     "failover": {"type": "dict"},
@@ -142,7 +153,7 @@ class ActionModule(Action):
         inventories = to_plain(variables.get("ansible_inventory_sources", []))
         is_in_kit = "vault_kit_url" in variables["hostvars"]["localhost"]
         settings = replace(settings, inventories=inventories, is_in_kit=is_in_kit, typed=read_answers(previous))
-        if settings.replaces_node:
+        if isinstance(settings.procedure, ReplaceOptions):
             # With a common journal, a later recovery would take the new node for a server that it may overwrite.
             settings = replace(settings, directory=f"{settings.directory}/replace-node")
         if previous is None:
@@ -160,7 +171,7 @@ class ActionModule(Action):
         )
         context.decrypt = lambda content: self._open_kit(variables, str(kit)).decrypt(content)
         context.parse = parse_manifest
-        if settings.quorum and settings.kubernetes:
+        if settings.is_quorum and settings.kubernetes:
             context.check_cronjob = partial(_check_cronjob, context)
         return context
 
@@ -239,7 +250,8 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
     if result.error_messages:
         raise RecoveryError(f"Cannot start the recovery: {'; '.join(result.error_messages)}. Nothing was changed.")
     values = {name: value for name, value in result.validated_parameters.items() if value is not None}
-    drill, failover, store = values.pop("drill", None), values.pop("failover", None), values.get("store")
+    drill, failover, store = values.get("drill"), values.get("failover"), values.get("store")
+    procedure = _take_procedure(values)
     values["store"], *values["other_stores"] = map(_convert_store, [store or {}, *values.get("other_stores", ())])
     values["auth"] = clean_secrets(
         {name: _convert_login(name, value) for name, value in values.get("auth", {}).items()}
@@ -247,7 +259,7 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
     values["tls_server_name"] = values.get("tls_server_name") or read_option(os.environ, "tls_server_name") or ""
     snapshot = values.get("snapshot", "")
     try:
-        if not (names_url or values.get("quorum")):
+        if not (names_url or isinstance(procedure, QuorumOptions)):
             values["namesake"] = find_namesake(snapshot, controller_path)
         values["snapshot"] = read_request(snapshot, controller_path, has_store=bool(store)).text
         for name in ("directory", "ca_cert", "metrics_file"):
@@ -258,7 +270,7 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
         raise RecoveryError(f"{error} Nothing was changed.") from None
     hosts = [_read_host(name, variables) for name in get_active_hosts(variables)]
     production = [_read_host(name, variables) for name in get_all_hosts(variables)]
-    settings = Settings(**values, hosts=hosts, production=production)
+    settings = Settings(**values, procedure=procedure, hosts=hosts, production=production)
     if failover:
         groups = variables["groups"]
         members = [
@@ -269,6 +281,26 @@ def read_settings(options: Mapping[str, Any], variables: Mapping[str, Any]) -> S
         return settings
     hosts = [_read_host(name, variables) for name in drill["hosts"]]
     return settings.for_drill(hosts, controller_path(drill["directory"]), str(drill["lock_id"]), float(drill["rto"]))
+
+
+def _take_procedure(values: dict[str, Any]) -> ProcedureOptions:
+    """Remove the options of all procedures, and return those of the selected one. Raises RecoveryError.
+
+    A drill and a failover begin as a restore, because `for_drill` and `for_failover` need the finished settings.
+    """
+    selected = [name for name in ("drill", "failover", "quorum", "replaces_node") if values.pop(name, None)]
+    if len(selected) > 1:
+        raise RecoveryError(
+            f"Cannot start the recovery: the options {' and '.join(selected)} select different procedures. Nothing "
+            "was changed. Only the playbooks set vault_recovery_drill and vault_recovery_failover, so remove yours."
+        )
+    options: dict[type[Any], ProcedureOptions] = {}
+    for kind, prefix in _PREFIXES.items():
+        names = [field.name for field in fields(kind) if prefix + field.name in values]
+        options[kind] = kind(**{name: values.pop(prefix + name) for name in names})
+    if "quorum" in selected:
+        return options[QuorumOptions]
+    return options[ReplaceOptions if "replaces_node" in selected else RestoreOptions]
 
 
 def _read_stores(options: Mapping[str, Any]) -> dict[str, Any]:

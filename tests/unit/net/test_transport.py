@@ -382,7 +382,7 @@ def test_api_request_uses_the_proxy_of_the_environment_on_demand(
 def test_api_request_chooses_its_proxy_as_the_vault_client_does(host, use_proxy, expected, monkeypatch) -> None:
     """The exchange is simulated, so nothing is sent."""
     monkeypatch.setattr(os, "environ", {"HTTPS_PROXY": "upper", "https_proxy": "lower", "no_proxy": "10.0.0.0/8"})
-    monkeypatch.setattr(http_api, "exchange", lambda _peer, _send, _context, _deadline, proxy, sock: proxy)
+    monkeypatch.setattr(http_api, "exchange", lambda _peer, _send, _context, _deadline, proxy, **_options: proxy)
     proxy = http_api.request("GET", f"https://{host}:9200", 5, 9, use_proxy=use_proxy)
     assert (proxy and proxy[0].host) == expected
 

@@ -72,7 +72,7 @@ class Opener:
         if seal_type == "shamir":
             return self._open_with_shares(wanted, None)
         has_escrow = bool(shares) and escrow_steps.is_opened(context, wanted)
-        if not has_escrow and not context.settings.seal_lost:
+        if not has_escrow and not context.settings.restore.seal_lost:
             context.say([f"Using the {seal_type} seal. If its key is lost, add -e vault_recovery_seal_lost=true."])
             try:
                 return self._start(self.add_seal_secret(self.equip(self.node)), wanted, self.environ)

@@ -20,6 +20,7 @@ from ..catalog.request import LATEST
 from ..objects.rescue_sources import FileSource
 from ..objects.rescue_state import Opener, download_state
 from ..recovery.engine.context import Context, Terminal
+from ..recovery.engine.procedure_options import RestoreOptions
 from ..sandbox.node_options import NodeOptions
 from ..sandbox.workspace import temporary_directory
 from .bench import Request
@@ -43,7 +44,7 @@ def check_controller(request: Request, record: Mapping[str, Any]) -> dict[str, s
 
 def _read(request: Request, work: Path, *, has_keys: bool) -> Check:
     warnings: list[str] = []
-    settings = replace(request.recovery, snapshot=LATEST, seal_lost=True)
+    settings = replace(request.recovery, snapshot=LATEST, procedure=RestoreOptions(seal_lost=True))
     context, wanted = download_state(settings, work, Terminal(lambda _line: None, warnings.append))
     downloaded = f"It has downloaded the snapshot from {wanted.copy.store.label}."
     if not has_keys:

@@ -19,6 +19,7 @@ from ..kit.namespace import read_namespace
 from ..kit.servers import read_servers
 from .engine import discovery, opening
 from .engine.context import Context
+from .engine.procedure_options import ReplaceOptions
 from .engine.run import Operation
 from .engine.step import BaseStep, OnHosts, Work, skip_passed
 from .rebuild import namespace_steps, survey
@@ -33,21 +34,21 @@ def decide(context: Context) -> FirstStep:
 
 
 def _find_nodes(context: Context) -> Iterator[FirstStep]:
-    if context.settings.replaces_node:
+    if isinstance(context.settings.procedure, ReplaceOptions):
         yield FirstStep.FIND_NEW_HOST
         return
     yield FirstStep.CHECK_INVENTORY
     yield FirstStep.SURVEY
     if discovery.list_hosts_to_ask(context.settings):
         yield FirstStep.DISCOVER
-    if context.settings.kubernetes and not context.settings.quorum:
+    if context.settings.kubernetes and not context.settings.is_quorum:
         yield FirstStep.SURVEY_NAMESPACE
     yield FirstStep.IDENTIFY_KIT
 
 
 def _check_inventory(context: Context) -> None:
     settings = context.settings
-    lacks_variables = not (settings.snapshot or settings.quorum or settings.is_in_kit)
+    lacks_variables = not (settings.snapshot or settings.is_quorum or settings.is_in_kit)
     if lacks_variables and (kit := find_kit()):
         raise RecoveryError(
             f"Cannot start the recovery: Ansible reads the kit's variables only for an inventory file in {kit}. "
@@ -149,7 +150,7 @@ def _survey_namespace(context: Context) -> None:
 def _identify_kit(context: Context) -> None:
     settings, inventory = context.settings, context.inventory
     if edition := inventory.find_edition():
-        records = inventory.read_former_records(settings.stores) if settings.store and not settings.quorum else {}
+        records = inventory.read_former_records(settings.stores) if settings.store and not settings.is_quorum else {}
         former = {label: record._asdict() for label, record in records.items()}
         context.journal.put(KitRun(edition._asdict(), former))
 

@@ -20,6 +20,7 @@ from typing import Any
 from . import first_steps
 from .engine import loop
 from .engine.context import Context
+from .engine.procedure_options import DrillOptions, FailoverOptions, QuorumOptions, ReplaceOptions, RestoreOptions
 from .engine.settings import Settings
 from .engine.step import BaseStep, Procedure
 from .failover.decide import FAILOVER
@@ -27,14 +28,18 @@ from .quorum.decide import QUORUM
 from .rebuild.decide import RECOVERY
 from .replace.decide import REPLACEMENT
 
+_PROCEDURES = {
+    RestoreOptions: RECOVERY,
+    DrillOptions: RECOVERY,
+    QuorumOptions: QUORUM,
+    ReplaceOptions: REPLACEMENT,
+    FailoverOptions: FAILOVER,
+}
+
 
 def choose_procedure(settings: Settings) -> Procedure:
     """Return the procedure that the playbook has asked for."""
-    if settings.failover_to:
-        return FAILOVER
-    if settings.replaces_node:
-        return REPLACEMENT
-    return QUORUM if settings.quorum else RECOVERY
+    return _PROCEDURES[type(settings.procedure)]
 
 
 def advance(context: Context, through: int, answers: loop.Answers = ()) -> dict[str, Any]:

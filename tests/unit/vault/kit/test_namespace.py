@@ -38,6 +38,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.spec import StoreSpec
+from lab.recovery_settings import change_settings
 
 from .test_kit import STORE, Cipher, read_all
 from .test_released_kit import RELEASED
@@ -122,7 +123,8 @@ def protect(kit, version="2.0.0", **variables):
 
 def recover(kit, *, check_mode=False, facts=(), pods=(), **options):
     """Perform the steps before the wait for the pods."""
-    settings = Settings(str(kit / "recovery"), "/one.snap", kubernetes={**PODS, **dict(pods)}, **options)
+    settings = Settings(str(kit / "recovery"), "/one.snap", kubernetes={**PODS, **dict(pods)})
+    settings = change_settings(settings, **options)
     settings, progress = namespace_steps.survey(settings, kit, namespace.read_namespace(kit))
     context = opening.start(settings, Terminal(print, print), check_mode, progress.missing_urls)
     context.decrypt, context.parse = Cipher().decrypt, parse

@@ -8,6 +8,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import journal, opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
+from lab.recovery_settings import change_settings
 from unit.vault_api.fake import URL
 
 
@@ -18,7 +19,7 @@ def start(vault, tmp_path, monkeypatch):
     monkeypatch.setattr(journal, "is_alive", lambda *_arguments: True)
 
     def start_run(**options):
-        settings = Settings(**{"directory": str(tmp_path), "snapshot": "/backups", "nodes": [URL], **options})
+        settings = change_settings(Settings(str(tmp_path), "/backups", nodes=[URL]), **options)
         return opening.start(settings, Terminal(print, print))
 
     return start_run

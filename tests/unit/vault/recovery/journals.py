@@ -9,6 +9,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
+from lab.recovery_settings import change_settings
 
 
 def make_journal(nodes, parts, changes):
@@ -24,7 +25,7 @@ def make_journal(nodes, parts, changes):
         else:
             journal.data[name] = value
     journal.put(parts[0])
-    return journal, Settings("", **options)
+    return journal, change_settings(Settings(""), **options)
 
 
 def finish(journal, step):

@@ -8,6 +8,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     decide_after_failure,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    DrillOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.nodes import (
@@ -200,13 +203,13 @@ def test_only_an_interrupted_recovery_starts_nodes(changes, expected):
         ({**NO_HOSTS, "standby_reads": True, "kubernetes": {"statefulset": "vault"}}, Restart.STANDBY_READS),
         ({**NO_HOSTS, "standby_reads": True, "action": "replace"}, Restart.STANDBY_READS),
         ({**GENERATED_NAME, **SHAMIR}, Restart.TEMPORARY_NAME),
-        ({**GENERATED_NAME, "drill": True}, None),
+        ({**GENERATED_NAME, "procedure": DrillOptions()}, None),
         ({**GENERATED_NAME, **NO_HOSTS}, None),
         ({**GENERATED_NAME, **PODS, **SHAMIR}, None),
     ],
 )
 def test_reason_for_a_restart(changes, expected):
-    assert restart_reason(make_state(changes), changes.get("drill", False)) is expected
+    assert restart_reason(make_state(changes), "procedure" in changes) is expected
 
 
 @pytest.mark.parametrize(

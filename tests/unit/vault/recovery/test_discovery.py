@@ -10,6 +10,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import discovery, opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.operations import on_nodes
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    QuorumOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from unit.vault_api.fake import OTHER, URL, Answer
@@ -104,7 +107,9 @@ def test_a_password_in_api_addr_is_not_shown(settings):
     assert "hunter2" not in str(raised.value)
 
 
-@pytest.mark.parametrize("options", [{"nodes": [URL]}, {"kubernetes": {"namespace": "a"}}, {"quorum": True}])
+@pytest.mark.parametrize(
+    "options", [{"nodes": [URL]}, {"kubernetes": {"namespace": "a"}}, {"procedure": QuorumOptions()}]
+)
 def test_only_a_restore_of_inventory_hosts_asks_those_without_an_address(settings, options):
     settings.hosts.append(Host("vault-2", OTHER))
     assert discovery.list_hosts_to_ask(settings) == ["vault-1"]

@@ -4,15 +4,20 @@
 """Test the warning about a journal under ansible-runner. The job is simulated."""
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    DrillOptions,
+    FailoverOptions,
+    QuorumOptions,
+)
 
 
 @pytest.mark.parametrize(
     ("directory", "options", "variable"),
     [
         ("job/project/journal", {}, "vault_recovery_directory"),
-        ("job/project/journal", {"quorum": True}, "vault_quorum_directory"),
-        ("job/project/journal", {"failover_to": "b"}, "vault_failover_directory"),
-        ("job/project/journal", {"drill": True}, None),
+        ("job/project/journal", {"procedure": QuorumOptions()}, "vault_quorum_directory"),
+        ("job/project/journal", {"procedure": FailoverOptions("b")}, "vault_failover_directory"),
+        ("job/project/journal", {"procedure": DrillOptions()}, None),
         ("lasting", {}, None),
     ],
 )

@@ -12,6 +12,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    QuorumOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum import observation as check
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.quorum.decide import decide
@@ -102,7 +105,7 @@ def test_a_released_journal_continues_with_its_plan(tmp_path, source, slash):
     states = {host.name: alive if host.name in plan["survivors"] else "dead" for host in hosts}
     health = [NodeHealth(url=host.url, **{"reachable": True, **STATES[states[host.name]]}) for host in hosts]
     settings = Settings(
-        str(tmp_path), hosts=hosts, quorum=True, quorum_lost=plan["lost"], auth={"token": "t"}, key_shares=["ab" * 33]
+        str(tmp_path), hosts=hosts, procedure=QuorumOptions(plan["lost"]), auth={"token": "t"}, key_shares=["ab" * 33]
     )
     data = {**DATA, "backups": [backup] * (done >= 2), "locked": True, "backup_path": backup}
     terminal, asked = Terminal(print, print), {}

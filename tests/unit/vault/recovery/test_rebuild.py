@@ -35,6 +35,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from lab.archives import write_archive
 from lab.pki import Authority
+from lab.recovery_settings import change_settings
 
 IP, OLD_URL = "198.51.100.1", "http://192.0.2.1:8200"
 CONFIG = """
@@ -88,7 +89,7 @@ def start(tmp_path, network):
     def start(*answers, url="", version="2.0.1", **options):
         hosts = [Host(one["item"]["host"], url) for one in answers]
         store = {"type": "filesystem", "path": str(tmp_path)}
-        settings = Settings(str(tmp_path / "recovery"), "latest", hosts=hosts, store=store, **options)
+        settings = change_settings(Settings(str(tmp_path / "recovery"), "latest", hosts=hosts, store=store), **options)
         progress = RebuildRun({"old": SERVER})
         settings = survey.accept_hosts(settings, progress, answers, {"a": {}, "b": {}})
         context = opening.start(settings, Terminal(print, print))

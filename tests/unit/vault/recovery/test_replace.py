@@ -19,6 +19,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    ReplaceOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild import (
     survey as rebuild_survey,
@@ -95,7 +98,7 @@ class Cluster:
         hosts = [Host(name, URLS.get(name, "")) for name in (self.new, *URLS)]
         store = {"type": "filesystem", "path": str(self.directory)}
         settings = Settings(str(self.directory / "run"), "latest", hosts=hosts, store=store, auth={"token": "of-kit"})
-        settings = replace(settings, replaces_node=True, replace_confirm=confirm, redundancy_timeout=0)
+        settings = replace(settings, procedure=ReplaceOptions(confirm), redundancy_timeout=0)
         settings = replace(settings, key_shares=self.shares)
         answers = []
         for host in hosts:

@@ -6,6 +6,11 @@
 import pytest
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    QuorumOptions,
+    ReplaceOptions,
+    RestoreOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host
 from unit.planted_secrets import SECRET
 from unit.vault_api.fake import OTHER, URL
@@ -78,7 +83,7 @@ def test_paths_are_relative_to_the_current_directory(tmp_path, monkeypatch, snap
 def test_drill_drops_the_options_that_point_to_production():
     drill = {"hosts": ["dr"], "directory": "/drill", "lock_id": "id", "rto": 1}
     settings = read(nodes=[URL], confirm="prod", metrics_file="/m.prom", resolve={"a": "b"}, drill=drill)
-    assert (settings.nodes, settings.confirm, settings.metrics_file, settings.resolve) == ([], "", "", {})
+    assert (settings.nodes, settings.restore.confirm, settings.metrics_file, settings.resolve) == ([], "", "", {})
     assert ([host.url for host in settings.hosts], settings.directory) == ([OTHER], "/drill")
 
 
@@ -86,6 +91,24 @@ def test_only_a_recovery_drops_leases():
     settings = read(drop_leases="/auth/approle/login/")
     sites = [Host("one", URL, site="a"), Host("dr", OTHER, site="b")]
 
-    assert settings.drop_leases == ["auth/approle/login"]
-    assert settings.for_drill([], "/drill", "", 1).drop_leases == []
-    assert settings.for_failover(sites, {"to": "b", "directory": "/work"}).drop_leases == []
+    assert settings.restore.drop_leases == ["auth/approle/login"]
+    assert settings.for_drill([], "/drill", "", 1).restore.drop_leases == []
+    assert settings.for_failover(sites, {"to": "b", "directory": "/work"}).restore.drop_leases == []
+
+
+@pytest.mark.parametrize(
+    ("flags", "expected"),
+    [
+        ({"replaces_node": "False"}, RestoreOptions(confirm="prod")),
+        ({"quorum": True}, QuorumOptions(lost=["one"], wait_timeout=300)),
+        ({"replaces_node": True}, ReplaceOptions(confirm=["two"])),
+    ],
+)
+def test_a_procedure_gets_only_its_own_options(flags, expected):
+    settings = read(confirm="prod", quorum_lost="one", quorum_wait_timeout="5m", replace_confirm="two", **flags)
+    assert settings.procedure == expected
+
+
+def test_two_procedures_are_refused():
+    with pytest.raises(RecoveryError, match="failover and replaces_node select different procedures"):
+        read(replaces_node=True, failover={"to": "b", "directory": "/work"})

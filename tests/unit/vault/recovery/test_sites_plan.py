@@ -8,6 +8,9 @@ from dataclasses import replace
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
+    FailoverOptions,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.cases import (
     AlreadyActive,
@@ -242,7 +245,7 @@ def test_a_promotion_that_another_controller_finishes_is_not_called_planned():
 
 def walk(plan, fails_at="", **changes):
     """Return the steps of a run, in which a restore finds empty nodes that it does not control."""
-    changes = {"failover_confirm": "site-b", "action": "initialize", "failover": {"to": "b"}, **changes}
+    changes = {"procedure": FailoverOptions("b", "site-b"), "action": "initialize", "failover": {"to": "b"}, **changes}
     journal, settings = make_journal(["b1"], [FailoverRun()], changes)
     journal.put(plan)
     steps = []
@@ -289,7 +292,7 @@ def test_the_steps_of_each_case(plan, expected):
 
 
 @pytest.mark.parametrize(
-    ("changes", "prompt"), [({"failover_confirm": ""}, "ask_confirmation"), ({"key_threshold": 3}, "ask_key_shares")]
+    ("changes", "prompt"), [({"confirm": ""}, "ask_confirmation"), ({"key_threshold": 3}, "ask_key_shares")]
 )
 def test_the_hosts_are_inspected_again_after_every_prompt(changes, prompt):
     assert f"plan_sites {prompt} inspect_sites_again confirm_sites" in walk(Sites("OpenBao").plan(), **changes)

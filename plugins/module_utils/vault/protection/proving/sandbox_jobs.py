@@ -33,6 +33,7 @@ from ...proof import escrow
 from ...proof.bench import Request
 from ...proof.local_server import run_program
 from ...proof.run import prove
+from ...recovery.engine.procedure_options import RestoreOptions
 from ...recovery.engine.settings import Settings
 from ...sandbox.bubblewrap import find_obstacle
 from ...sandbox.certificate import CRYPTOGRAPHY_IMPORT_ERROR
@@ -86,7 +87,8 @@ def _prove_recovery(host: SandboxHost, options: Options) -> Options:
             "Remove that virtual environment, and run protect_vault to install it again."
         )
     given = options["request"]
-    recovery = Settings(**given["recovery"])
+    procedure = RestoreOptions(**given["recovery"]["procedure"])
+    recovery = Settings(**{**given["recovery"], "procedure": procedure})
     first, *others = host.adapt_stores(recovery.stores)
     escrow_stores = host.adapt_stores(recovery.escrow_stores)
     recovery = replace(recovery, store=first, other_stores=others, escrow_stores=escrow_stores)

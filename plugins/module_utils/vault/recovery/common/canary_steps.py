@@ -104,7 +104,7 @@ def _check_dependencies(context: Context) -> PostcheckResult:
     state = context.state
     snapshot = state.get("snapshot") or ChosenSnapshot()
     # The nodes of a drill cannot reach the databases.
-    databases = not context.settings.drill
+    databases = not context.settings.is_drill
     try:
         with context.session() as client:
             found = check_cluster(client, context.nodes, snapshot, state["started_at"], databases=databases)

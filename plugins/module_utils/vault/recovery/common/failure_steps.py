@@ -122,7 +122,7 @@ def _describe_changes(context: Context, failure: Failure) -> Iterator[str]:
     yield from context.run.preparations
     if not (has_changes or failure.was_rolled_back or context.run.preparations):
         yield "This run has changed no node."
-    if has_changes and not context.settings.drill:
+    if has_changes and not context.settings.is_drill:
         yield "Fix the cause and run the playbook again: it continues from this step."
     if stopped := ", ".join(context.state.get("stopped", ())):
         yield f"This recovery has stopped the empty nodes {stopped}. The playbook starts them after the restore."

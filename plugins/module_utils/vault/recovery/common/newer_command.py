@@ -26,7 +26,7 @@ def build_command(context: Context) -> str:
     """Return the command, or "" if no request restores a newer state."""
     settings = context.settings
     newer = next((one for one in list_left_behind(context.state.get("snapshot") or {}) if one["request"]), None)
-    if newer is None or settings.drill:
+    if newer is None or settings.is_drill:
         return ""
     variables = {"vault_recovery_snapshot": spell_request(settings, newer), **_name_cluster(context)}
     if settings.accept_unauthenticated_log:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from ..engine import settings as names
 from ..engine.context import Context
+from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Question, Run
 from ..engine.settings import Settings
 from ..engine.step import Interview
@@ -23,7 +24,7 @@ def _ask_for_shares(subject: str) -> Interview:
 
 
 def _ask_for_site(context: Context) -> list[Question]:
-    text = f"Type site-{context.settings.failover_to} to carry out this plan"
+    text = f"Type site-{context.settings.get(FailoverOptions).to} to carry out this plan"
     return [Question(name=names.CONFIRMATION, text=text, is_secret=False, choices=[])]
 
 

@@ -43,7 +43,7 @@ def await_voters(context: Context, timeout: float) -> tuple[int, str]:
 def _list_missing_voters(context: Context, autopilot: Autopilot) -> list[str]:
     """Return the non-voters in the active one of two sites. An emptied node of site B joins as a non-voter."""
     settings = context.settings
-    if settings.drill or len(settings.production) <= len(settings.hosts):
+    if settings.is_drill or len(settings.production) <= len(settings.hosts):
         return []
     own = [host.node_id or host.name for host in settings.hosts if host.url in context.nodes]
     return [one["id"] for one in autopilot.get("servers", ()) if one["id"] in own and one["node_type"] == "non-voter"]

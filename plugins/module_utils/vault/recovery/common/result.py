@@ -16,6 +16,7 @@ from ....base.times import format_time
 from ....report.commands import format_playbook, format_variable
 from ....report.model import Fact, Fix, Level, Outcome, Verdict
 from ..engine.context import Context
+from ..engine.procedure_options import FailoverOptions
 from ..report import summary
 from ..report.record import CERTIFICATE_STEP, REDUNDANCY_STEP, RecoveryRecord
 from .backup_steps import PROTECT
@@ -71,7 +72,8 @@ def _split_command(text: str) -> Fix:
 
 def _iter_next_steps(context: Context, record: RecoveryRecord) -> Iterator[Fix]:
     yield from map(_split_command, record["required_actions"])
-    if record.get("failover", {}).get("moves") and not context.settings.failover_command:
+    has_moved = context.settings.is_failover and record.get("failover", {}).get("moves")
+    if has_moved and not context.settings.get(FailoverOptions).command:
         yield Fix(f"Point your clients to site {record['failover']['to'].upper()}, unless they follow the leader.")
     elif "rebuild" in context.state and context.takes_over:
         yield Fix(f"Point your clients to the new {'pods' if context.run.kubernetes else 'hosts'}.")

@@ -148,7 +148,7 @@ class Context:
     @property
     def keeps_locks(self) -> bool:
         """Whether the cluster stays locked if the run ends now. Only this directory can resume such a recovery."""
-        if self.settings.drill or "record" in self.outcome:
+        if self.settings.is_drill or "record" in self.outcome:
             return False
         return self.journal.may_have_changed_nodes()
 

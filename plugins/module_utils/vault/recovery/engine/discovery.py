@@ -77,7 +77,7 @@ def _find_mapped_host(settings: Settings, url: str) -> str:
 
 def list_hosts_to_ask(settings: Settings) -> list[str]:
     """Return the hosts whose address a restore lacks. A quorum recovery also needs those of hosts that are lost."""
-    if settings.nodes or settings.kubernetes or settings.quorum or settings.drill:
+    if settings.nodes or settings.kubernetes or settings.is_quorum or settings.is_drill:
         return []
     return [host.name for host in settings.hosts if not host.url]
 

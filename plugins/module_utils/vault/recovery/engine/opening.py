@@ -23,6 +23,7 @@ from ....vault_api.sites.record import PLAYBOOKS
 from ...catalog.sources import settle_namesake
 from .context import Context, Terminal
 from .journal import Journal
+from .procedure_options import DrillOptions
 from .run import Run
 from .settings import Settings
 
@@ -59,7 +60,7 @@ def start(
         members = list(missing_pods)
     elif settings.kubernetes:
         statefulset = open_statefulset(settings.kubernetes)
-        statefulset.check_recoverable(quorum=settings.quorum)
+        statefulset.check_recoverable(quorum=settings.is_quorum)
         kubernetes = dict(statefulset.options)
         members = list(statefulset.urls.values())
         terminal.say(f"StatefulSet: {', '.join(f'{name} {value}' for name, value in kubernetes.items() if value)}")
@@ -69,14 +70,15 @@ def start(
     names = {} if kubernetes else dict(zip(members, (host.name for host in settings.hosts)))
     directory = Path(settings.directory)
     # A drill never resumes, and its locks do not depend on the journal.
-    if not settings.drill and (loss := runner.explain_loss(directory)):
+    if not settings.is_drill and (loss := runner.explain_loss(directory)):
         terminal.warn(
             f"The journal in {directory} may be lost with this job: {loss}. If the job fails, the next one cannot "
             f"resume it, and may find the nodes locked. Set {settings.directory_variable} to an absolute path on a "
             "persistent volume."
         )
     request = settle_namesake(settings.request, settings.namesake, settings.stores, terminal.warn)
-    opened = open_journal(directory, nodes, datetime.now(timezone.utc), settings.lock_id, writes=not check_mode)
+    lock_id = settings.get(DrillOptions).lock_id if settings.is_drill else ""
+    opened = open_journal(directory, nodes, datetime.now(timezone.utc), lock_id, writes=not check_mode)
     run = Run(
         nodes=nodes,
         hosts={url: names[url] for url in nodes if url in names},

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from ....base.errors import RecoveryError
 from ....base.hiding.redaction import hide_url
@@ -20,6 +20,9 @@ from ...catalog.choice import CANDIDATES
 from ...catalog.escrows import locate_escrow
 from ...catalog.request import LATEST, Request
 from ...catalog.sources import read_request
+from .procedure_options import DrillOptions, FailoverOptions, ProcedureOptions, QuorumOptions, RestoreOptions
+
+_Options = TypeVar("_Options", bound=ProcedureOptions)
 
 AUTH_OPTIONS = (
     *("auth_method", "mount_point", "token", "token_path", "token_file", "role_id", "secret_id", "username"),
@@ -62,11 +65,7 @@ class Settings:
         escrow_stores: the variable vault_escrow_stores.
         previous_auth: the variable vault_protect_previous_auth.
         takeover: see `Context.takes_over`, which the steps ask instead.
-        drill: whether the nodes are an isolated copy that is deleted afterwards. See `for_drill`.
-        quorum: whether to recover the quorum. The other ``quorum_`` options are variables of the role vault_quorum.
-        failover_to: the site that a failover makes active. See `for_failover`.
-        replaces_node, replace_confirm: whether to replace a lost node, and the variable vault_replace_confirm.
-        lock_id: ID of the locks on the nodes. By default, the journal has it.
+        procedure: its type selects the procedure, and it has the options that no other procedure reads.
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
         binary: the variable vault_binary.
         inventories, is_in_kit: how ansible-playbook was called, for a command that addresses the same nodes.
@@ -93,14 +92,11 @@ class Settings:
     snapshot_candidates: int = CANDIDATES
     seal: str = ""
     accept_unauthenticated_log: bool = False
-    drop_leases: list[str] = field(default_factory=list)
     allow_other_product: bool = False
     allow_audit_removal: bool = False
     transit_url: str | None = None
-    confirm: str = ""
     origin_isolated: bool = False
     takeover: bool | None = None
-    seal_lost: bool | None = None
     binary: str = ""
     pki_token: str = ""
     key_shares: list[str] = field(default_factory=list)
@@ -121,19 +117,7 @@ class Settings:
     create_directories: list[str] = field(default_factory=list)
     directory_prefixes: list[str] = field(default_factory=lambda: ["/var/log"])
     log_command: str = ""
-    drill: bool = False
-    quorum: bool = False
-    quorum_lost: list[str] = field(default_factory=list)
-    quorum_data_path: str = ""
-    quorum_wait_timeout: float = 120.0
-    failover_to: str = ""
-    failover_confirm: str = ""
-    failover_lost: list[str] = field(default_factory=list)
-    failover_command: str = ""
-    failover_planned_only: bool = False
-    replaces_node: bool = False
-    replace_confirm: list[str] = field(default_factory=list)
-    lock_id: str = ""
+    procedure: ProcedureOptions = field(default_factory=RestoreOptions)
     ask_token: bool = False
     inventories: list[str] = field(default_factory=list)
     is_in_kit: bool = False
@@ -141,12 +125,38 @@ class Settings:
     typed: dict[str, Any] = field(default_factory=dict)
     versions: dict[str, str] = field(default_factory=dict)
 
+    def get(self, kind: type[_Options]) -> _Options:
+        """Return `procedure` to one of its own steps."""
+        if not isinstance(self.procedure, kind):
+            raise TypeError(f"A step needs {kind.__name__}, but the run has {type(self.procedure).__name__}.")
+        return self.procedure
+
+    @property
+    def restore(self) -> RestoreOptions:
+        """The options for the steps of a restore. A drill and a failover run those steps with the defaults."""
+        return self.procedure if isinstance(self.procedure, RestoreOptions) else RestoreOptions()
+
+    @property
+    def is_drill(self) -> bool:
+        """Whether the nodes are an isolated copy."""
+        return isinstance(self.procedure, DrillOptions)
+
+    @property
+    def is_quorum(self) -> bool:
+        """Whether the run recovers the quorum."""
+        return isinstance(self.procedure, QuorumOptions)
+
+    @property
+    def is_failover(self) -> bool:
+        """Whether the run changes the active site."""
+        return isinstance(self.procedure, FailoverOptions)
+
     @property
     def directory_variable(self) -> str:
         """The name of the variable that sets `directory`, except in a drill."""
-        if self.failover_to:
+        if self.is_failover:
             return "vault_failover_directory"
-        return "vault_quorum_directory" if self.quorum else "vault_recovery_directory"
+        return "vault_quorum_directory" if self.is_quorum else "vault_recovery_directory"
 
     @property
     def request(self) -> Request:
@@ -208,11 +218,11 @@ class Settings:
     @property
     def accepted_risks(self) -> list[str]:
         """The kinds of accepted risks. The nodes of a drill cannot reach the databases, so they revoke no leases."""
-        return [kind for kind in ",".join([*self.accept_risks, "leases" if self.drill else ""]).split(",") if kind]
+        return [kind for kind in ",".join([*self.accept_risks, "leases" if self.is_drill else ""]).split(",") if kind]
 
     def list_node_hosts(self) -> list[str]:
         """Return the hosts whose nodes this run addresses. The request to a copy must not go through production."""
-        hosts = self.production if self.failover_to else self.hosts
+        hosts = self.production if self.is_failover else self.hosts
         nodes = [url.rstrip("/") for url in self.nodes]
         return [host.name for host in hosts if not nodes or host.url in nodes]
 
@@ -223,18 +233,15 @@ class Settings:
         """
         return replace(
             self,
-            drill=True,
+            procedure=DrillOptions(lock_id),
             takeover=False,
             hosts=hosts,
             directory=directory,
-            lock_id=lock_id,
             rto=rto,
             nodes=[],
             kubernetes={},
             tls_server_name="",
             resolve={},
-            confirm="",
-            drop_leases=[],
             metrics_file="",
             origin_isolated=True,
             redundancy_timeout=1,
@@ -254,20 +261,21 @@ class Settings:
             problem = "vault_failover_lost names every host of the site that is to become active."
         if problem := problem or describe_invalid_nodes(urls, "vault_api_addr") or "":
             raise RecoveryError(f"Cannot change the active site: {problem} Nothing was changed.")
+        failover = FailoverOptions(
+            to=options["to"],
+            confirm=str(options.get("confirm") or ""),
+            lost=lost,
+            command=str(options.get("command") or ""),
+            planned_only=bool(options.get("planned_only")),
+        )
         return replace(
             self,
-            failover_to=options["to"],
-            failover_confirm=str(options.get("confirm") or ""),
-            failover_lost=lost,
-            failover_command=str(options.get("command") or ""),
-            failover_planned_only=bool(options.get("planned_only")),
+            procedure=failover,
             directory=options["directory"],
             hosts=hosts,
             production=members,
             nodes=[],
             snapshot=self.snapshot or LATEST,
-            drop_leases=[],
-            confirm="",
             auth=self.auth if self.login else {**self.auth, "auth_method": "token"},
         )
 
@@ -289,7 +297,7 @@ class Settings:
 
     def _find_mistakes(self) -> Iterator[str]:
         if not self.nodes and not self.kubernetes:
-            other = "set vault_kubernetes" if self.quorum else "list the nodes in vault_recovery_nodes"
+            other = "set vault_kubernetes" if self.is_quorum else "list the nodes in vault_recovery_nodes"
             if not self.hosts:
                 yield f"There are no nodes. Use an inventory (-i) with the group 'vault', or {other}."
             if names := ", ".join(host.name for host in self.hosts if not host.url):
@@ -297,19 +305,19 @@ class Settings:
                     f"These hosts of the inventory group 'vault' have no vault_api_addr: {names}. Set vault_api_addr "
                     f"(https://HOST:PORT) for each of them, or {other}."
                 )
-            elif self.quorum and len({host.url for host in self.hosts}) < len(self.hosts):
+            elif self.is_quorum and len({host.url for host in self.hosts}) < len(self.hosts):
                 yield "Several hosts of the inventory group 'vault' have the same vault_api_addr. Give each its own."
         if "" in self.nodes:
             yield "vault_recovery_nodes has an empty item. Set the address of each node to https://HOST:PORT."
         urls = self.nodes or [host.url for host in self.hosts if not self.kubernetes]
         if problem := describe_invalid_nodes(urls, "vault_recovery_nodes" if self.nodes else "vault_api_addr"):
             yield problem
-        if not self.snapshot and not self.quorum:
+        if not self.snapshot and not self.is_quorum:
             yield (
                 "vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or to 'latest' "
                 "for the store in vault_recovery_store or vault_store."
             )
-        if self.request.is_keyword and not self.store and not self.failover_to:
+        if self.request.is_keyword and not self.store and not self.is_failover:
             yield (
                 f"The snapshot '{self.snapshot}' needs a store. Set vault_store, or set "
                 "vault_recovery_snapshot to the path of a snapshot or a directory."
@@ -323,7 +331,7 @@ class Settings:
                 f"vault_recovery_auth has unknown options: {names or 'a name without a value'}. Valid options are "
                 f"{', '.join(AUTH_OPTIONS)}."
             )
-        if others := [path for path in self.drop_leases if not re.match(r"auth/(?!token(/|$))", path)]:
+        if others := [path for path in self.restore.drop_leases if not re.match(r"auth/(?!token(/|$))", path)]:
             yield (
                 "vault_recovery_drop_leases takes only login paths of the root namespace, such as auth/approle/login, "
                 f"and not {', '.join(map(repr, others))}. Revoke other leases instead: without its lease, a database "

@@ -9,6 +9,7 @@ from ....base.errors import RecoveryError
 from ...node.check_results import PASSED
 from ..engine.context import Context
 from ..engine.operations import format_backups
+from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Operation
 from ..report.record import COMMAND_STEP
 from .command import run_shell
@@ -24,11 +25,14 @@ _ORIGIN_CHECK = "the source cluster is not running"
 
 def run_command(context: Context) -> None:
     """Run the user's command that moves the clients. If it fails, the other steps still run."""
-    command = context.settings.failover_command
+    command = context.settings.get(FailoverOptions).command
     if not command or not get_facts(context)["moves"]:
         save_facts(context, {"command_problem": ""})
         return
-    variables = {"VAULT_ACTIVE_SITE": context.settings.failover_to, "VAULT_ACTIVE_NODES": " ".join(context.nodes)}
+    variables = {
+        "VAULT_ACTIVE_SITE": context.settings.get(FailoverOptions).to,
+        "VAULT_ACTIVE_NODES": " ".join(context.nodes),
+    }
     problem = run_shell(command, variables)
     if problem:
         problem = context.hide(f"vault_failover_command {problem}")
@@ -44,7 +48,9 @@ def _list_emptied(context: Context) -> list[str]:
 def intend_mark(context: Context) -> None:
     """Record the change as complete."""
     outdated = set(get_progress(context).record["outdated"]) - set(_list_emptied(context))
-    change_record(context, {"active": context.settings.failover_to, "complete": True, "outdated": sorted(outdated)})
+    change_record(
+        context, {"active": context.settings.get(FailoverOptions).to, "complete": True, "outdated": sorted(outdated)}
+    )
 
 
 def request_mark(context: Context) -> list[Operation]:

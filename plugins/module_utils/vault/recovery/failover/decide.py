@@ -15,6 +15,7 @@ from ..common.failure_steps import FailureStep, decide_after_failure, describe_f
 from ..common.prompts import lacks_key_shares
 from ..engine.context import Context, Observe
 from ..engine.journal import Journal
+from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Failure
 from ..engine.settings import Settings
 from ..engine.step import BaseStep, Procedure
@@ -69,7 +70,7 @@ def _change_site(journal: Journal, settings: Settings, observe: Observe) -> Iter
 
 def _confirm(journal: Journal, settings: Settings) -> Iterator[Step]:
     prompts = []
-    if not settings.failover_confirm:
+    if not settings.get(FailoverOptions).confirm:
         prompts.append(Step.ASK_CONFIRMATION)
     # A restore asks for the key shares itself. It would count its preflight as passed if that step were already done.
     if lacks_key_shares(journal.run, settings) and not journal.get(SitePlan).case.restores:

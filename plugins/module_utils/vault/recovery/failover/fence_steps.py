@@ -11,6 +11,7 @@ from ....base.errors import RecoveryError
 from ....vault_api.nodes.cluster import read_cluster, wait_for
 from ..engine.context import Context
 from ..engine.operations import find_backups
+from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Operation
 from .cases import RestoreStaged
 from .progress import (
@@ -59,7 +60,7 @@ def request_open(context: Context) -> list[Operation]:
     others = list_reachable_others(context)
     hosts, blocking = to_start, []
     if get_plan(context).to_reset:
-        is_target_active = get_progress(context).record["active"] == context.settings.failover_to
+        is_target_active = get_progress(context).record["active"] == context.settings.get(FailoverOptions).to
         hosts = [*others, *target]
         blocking = target if is_target_active else others
     addresses = _list_blocked_addresses(context)
@@ -86,7 +87,7 @@ def intend_fence(context: Context) -> None:
     progress = get_progress(context)
     if plan.case.fences:
         blocked = sorted({*progress.record["blocked"], *plan.to_block})
-        to = context.settings.failover_to
+        to = context.settings.get(FailoverOptions).to
         change_record(context, {"active": to, "complete": False, "outdated": list_others(context), "blocked": blocked})
     if not progress.record["complete"]:
         # A promoted node has forgotten the Raft addresses of the old site.

@@ -14,6 +14,7 @@ from ....vault_api.client import VaultClient
 from ....vault_api.nodes.health import read_health
 from ....vault_api.route import Route
 from ..engine.context import Context
+from ..engine.procedure_options import FailoverOptions
 from ..engine.settings import Host
 from .progress import get_facts, get_progress
 from .sites import Member, Sites
@@ -39,7 +40,7 @@ def note_silent_hosts(context: Context) -> None:
     """Ask the node of a lost host only directly if the inspection could not log in. A tunnel needs the same login."""
     reports = get_progress(context).reports
     for host in context.settings.production:
-        is_lost = host.name in context.settings.failover_lost
+        is_lost = host.name in context.settings.get(FailoverOptions).lost
         if is_lost and reports[host.name].get("host_unreachable"):
             Route.detour.note_silence(host.url, host.name)
 
@@ -56,14 +57,14 @@ def _look(context: Context) -> Sites:
     settings = context.settings
     with ThreadPoolExecutor(16) as pool:
         members = list(pool.map(partial(_read_member, context), settings.production))
-    return Sites(members, settings.failover_to, settings.failover_lost, get_facts(context))
+    return Sites(members, settings.get(FailoverOptions).to, settings.get(FailoverOptions).lost, get_facts(context))
 
 
 def _read_member(context: Context, host: Host) -> Member:
     report = get_progress(context).reports[host.name]
     error = report.get("error") or ""
     # Every second without an answer from a lost host is a second of the outage.
-    is_lost = bool(error) and host.name in context.settings.failover_lost
+    is_lost = bool(error) and host.name in context.settings.get(FailoverOptions).lost
     connection = context.connection(host.url).for_polling(connect_timeout=0.5 if is_lost else 3.0, timeout=5.0)
     health = read_health(VaultClient(connection))
     return Member(host.name, host.site, health, {} if error else report, error)

@@ -21,6 +21,7 @@ from ..common.login_check import login_problems
 from ..engine.context import Context
 from ..engine.facts import Failover
 from ..engine.operations import get_host, make_timestamp, read_ca
+from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Operation
 from ..engine.settings import CONFIRMATION
 from ..report.summary import describe_age
@@ -41,7 +42,8 @@ def request_inspection(context: Context) -> list[Operation]:
     others = list_others(context)
     options: dict[str, Any] = {"discover": True, "holder": context.run.holder, "force_unlock": settings.force_unlock}
     operations = [
-        on_host(context, host, ["inspect"], lost=host in settings.failover_lost, **options) for host in others
+        on_host(context, host, ["inspect"], lost=host in settings.get(FailoverOptions).lost, **options)
+        for host in others
     ]
     options["old_nodes"] = [{"host": host.name, "url": host.url} for host in settings.production if host.name in others]
     options["ca_certificates"] = read_ca(context)
@@ -85,7 +87,7 @@ def plan(context: Context) -> None:
     context.journal.put(found)
     progress.record = found.record
     progress.leader = sites.leader.name if sites.leader else ""
-    if settings.failover_planned_only and not found.case.is_planned:
+    if settings.get(FailoverOptions).planned_only and not found.case.is_planned:
         raise RecoveryError(f"Cannot make {sites.site} active as planned: the other site has no leader.")
     if problems := login_problems(settings.auth.get("auth_method") or "token", settings.login):
         raise RecoveryError(" ".join(problems))
@@ -99,7 +101,7 @@ def plan(context: Context) -> None:
     context.run.seal_type = found.seal_type
     context.run.key_threshold = found.key_threshold if _unseals_nodes(sites, found) else 0
     progress.needs_age_key = asks_for_age_key(context)
-    facts = describe(found, settings.failover_to, describe_age(get_staged_age(context)))
+    facts = describe(found, settings.get(FailoverOptions).to, describe_age(get_staged_age(context)))
     facts += one_plan.label("Data", describe_choice(context))
     for member in sites.target:
         seal = member.report["seal"]
@@ -167,8 +169,8 @@ def confirm(context: Context) -> None:
 
 def _check_answers(context: Context) -> None:
     settings = context.settings
-    expected = f"site-{settings.failover_to}"
-    answer = settings.failover_confirm or settings.typed.get(CONFIRMATION) or ""
+    expected = f"site-{settings.get(FailoverOptions).to}"
+    answer = settings.get(FailoverOptions).confirm or settings.typed.get(CONFIRMATION) or ""
     if answer.strip().lower() != expected:
         raise RecoveryError(
             f"Cannot continue without a confirmation. Type {expected}, or set vault_failover_confirm to it."

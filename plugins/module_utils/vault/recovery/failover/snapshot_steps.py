@@ -24,6 +24,7 @@ from ..engine.context import Context
 from ..engine.facts import NEW_NODES
 from ..engine.journal import INIT_FILE
 from ..engine.operations import list_problems, make_timestamp, read_ca
+from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Operation
 from ..engine.settings import AGE_KEY, Settings, needs_age_key
 from ..restore import preflight_steps as restore_preflight
@@ -95,7 +96,7 @@ def asks_for_age_key(context: Context) -> bool:
         return False
     if _get_staged(context).get("encrypted"):
         return True
-    can_do_without = _is_store_optional(context) and bool(context.settings.failover_confirm)
+    can_do_without = _is_store_optional(context) and bool(context.settings.get(FailoverOptions).confirm)
     return any(map(needs_age_key, _list_better_stores(context))) and not can_do_without
 
 

@@ -17,6 +17,7 @@ from ..common.address_check import check_addresses
 from ..common.login_check import login_problems
 from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes
+from ..engine.procedure_options import QuorumOptions
 from ..engine.run import Operation
 from ..report.summary import CAUTION
 from . import pods
@@ -29,7 +30,7 @@ _DATA = ("present", "in_use", "index", "peers", "data_bytes", "free_bytes", "bac
 
 def get_pod_path(context: Context) -> str:
     """Return the data directory in the pods."""
-    return context.settings.quorum_data_path or context.statefulset.data_path
+    return context.settings.get(QuorumOptions).data_path or context.statefulset.data_path
 
 
 def request_data(context: Context) -> list[Operation]:
@@ -66,7 +67,7 @@ def _make_plan(context: Context, retries: int) -> Plan:
     return check_quorum(
         [VaultClient(connection) for connection in connections],
         reports,
-        settings.quorum_lost,
+        settings.get(QuorumOptions).lost,
         context.state.get("quorum"),
         context.state.get("survivors_served", False),
         verify_with_key_shares=not settings.login,

@@ -12,6 +12,7 @@ from ....vault_api.nodes.cluster import wait_for
 from ..common.join_steps import join_nodes, unseal_members
 from ..engine.context import Context
 from ..engine.operations import get_host, list_problems, on_hosts
+from ..engine.procedure_options import QuorumOptions
 from ..engine.run import Operation
 from . import pods
 from .plan import Plan
@@ -92,7 +93,7 @@ def recover_pods(context: Context) -> None:
 def wait_leader(context: Context) -> None:
     """Wait until the survivors serve requests. With a Shamir seal, Vault reads peers.json only when it is unsealed."""
     progress = context.journal.get(QuorumRun)
-    timeout = context.settings.quorum_wait_timeout
+    timeout = context.settings.get(QuorumOptions).wait_timeout
     survivors = context.pollers(context.nodes)
     wait_for(survivors, "reachable", timeout, 0.1)
     unseal_members(context, context.nodes)

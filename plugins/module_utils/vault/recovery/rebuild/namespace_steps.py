@@ -159,7 +159,7 @@ def _iter_problems(context: Context, moved: MovedRelease | None) -> Iterator[str
             f"The chart does not put the StatefulSet {moved.statefulset} into the namespace {moved.target}. "
             f"Deploy the server yourself. 'ansible-vault view {VALUES}' shows the values."
         )
-    if context.settings.seal_lost and not context.run.is_shamir:
+    if context.settings.restore.seal_lost and not context.run.is_shamir:
         yield f"Its seal is lost. Install the chart without the seal. 'ansible-vault view {VALUES}' shows the values."
     if progress.living_source and not context.settings.origin_isolated:
         yield f"{progress.living_source} To restore a copy, isolate it, and set vault_recovery_origin_isolated to true."

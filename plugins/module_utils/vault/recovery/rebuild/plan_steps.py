@@ -48,7 +48,7 @@ def prepare(context: Context) -> None:
     progress.installs = _needs_installation(context)
     if progress.installs:
         get_programs(context, Source.of(context.state["chosen"]).manifest.get("vault_version") or "")
-    elif context.settings.seal_lost and context.state.get("rebuild", {}).get("has_seal"):
+    elif context.settings.restore.seal_lost and context.state.get("rebuild", {}).get("has_seal"):
         raise RecoveryError(
             "Cannot leave the seal out: an earlier run has initialized these servers with it. Reinstall the hosts."
         )

@@ -27,7 +27,7 @@ _SEAL, _BINARY, _TAKEOVER, _INSTALL = "seal", "binary", "takeover", "install"
 def list_for_plan(context: Context) -> list[Question]:
     """Return the questions on which the plan depends."""
     questions = []
-    if _can_use_seal(context) and context.settings.seal_lost is None:
+    if _can_use_seal(context) and context.settings.restore.seal_lost is None:
         text = (
             f"Can the new hosts use the key of the {get_seal_type(context)} seal? Type yes, or type lost to recover "
             "with the escrow snapshot and the recovery keys"
@@ -143,7 +143,7 @@ def _can_use_seal(context: Context) -> bool:
 def is_seal_lost(context: Context) -> bool:
     """Return whether the new servers get no seal stanza."""
     settings = context.settings
-    return not _can_use_seal(context) or bool(settings.seal_lost) or settings.typed.get(_SEAL) == "lost"
+    return not _can_use_seal(context) or bool(settings.restore.seal_lost) or settings.typed.get(_SEAL) == "lost"
 
 
 def get_binary(context: Context) -> str:

@@ -23,6 +23,7 @@ from ...node.server.listeners import is_loopback
 from ...node.server.saved import SavedServer, describe_footprint
 from ..engine.journal import Journal
 from ..engine.operations import get_host, list_problems
+from ..engine.procedure_options import RestoreOptions
 from ..engine.run import Operation
 from ..engine.settings import Host, Settings
 from .progress import RebuildRun, Report
@@ -35,7 +36,7 @@ PROBE_SECONDS = 2.0
 
 def may_build(settings: Settings) -> bool:
     """Return whether this kind of recovery builds servers on blank hosts."""
-    is_restore = not (settings.quorum or settings.drill or settings.failover_to)
+    is_restore = isinstance(settings.procedure, RestoreOptions)
     uses_inventory = bool(settings.hosts) and not (settings.nodes or settings.kubernetes)
     has_one_site = len(settings.hosts) == len(settings.production)
     return is_restore and uses_inventory and has_one_site

@@ -12,6 +12,7 @@ from ....pki.own_pki import list_sign_paths
 from ....vault_api.login.auth import find_token
 from ...node.new_host.blank_host import HostState
 from ..engine.context import Context
+from ..engine.procedure_options import ReplaceOptions
 from ..engine.run import Question
 from ..rebuild import questions
 from ..rebuild.progress import RebuildRun
@@ -26,7 +27,7 @@ def list_for_consent(context: Context) -> list[Question]:
     question = Question(
         name=_CONSENT, text="Carry out this plan? Type yes or no", is_secret=False, choices=["yes", "no"]
     )
-    return [] if context.settings.replace_confirm else [question]
+    return [] if context.settings.get(ReplaceOptions).confirm else [question]
 
 
 def check_consent(context: Context) -> None:
@@ -34,7 +35,7 @@ def check_consent(context: Context) -> None:
     progress, answer = context.journal.get(ReplaceRun), context.settings.typed.get(_CONSENT)
     if answer == "no":
         raise RecoveryError("You have declined the plan.")
-    named = {name.strip() for name in context.settings.replace_confirm}
+    named = {name.strip() for name in context.settings.get(ReplaceOptions).confirm}
     expected = list(progress.lost) or [progress.host]
     has_begun = context.journal.get(RebuildRun).reports[progress.host]["survey"]["state"] == HostState.BUILDING.value
     # The same command must continue a run that has already removed its peers.

@@ -57,7 +57,7 @@ def _recover(journal: Journal, settings: Settings, observe: Observe) -> Iterator
     yield from _prepare_nodes(journal, observe)
     yield from _restore(journal, settings)
     yield from _verify(journal)
-    if not settings.drill:
+    if not settings.is_drill:
         yield Step.CHECK_BACKUPS
     yield Step.WAIT_REDUNDANT
     yield Step.FINISH
@@ -99,7 +99,7 @@ def _complete_inputs(journal: Journal, settings: Settings) -> Iterator[Step]:
     progress = journal.get(RestoreRun)
     seal_type = get_passport(journal.state.get("chosen", {}))["seal_type"]
     # The two sites of a failover have the same seal.
-    if seal_type not in ("", "shamir") and not settings.failover_to:
+    if seal_type not in ("", "shamir") and not settings.is_failover:
         yield Step.FIND_ESCROW
     combines = progress.has_escrow and Step.FIND_ESCROW.code in journal.run.done
     lacks_recovery_shares = combines and lacks_key_shares(journal.run, settings)
@@ -132,7 +132,7 @@ def _prepare_nodes(journal: Journal, observe: Observe) -> Iterator[Step]:
 def _restore(journal: Journal, settings: Settings) -> Iterator[Step]:
     if journal.run.action != VERIFY:
         yield Step.RESTORE
-    if reason := restart_reason(journal, settings.drill):
+    if reason := restart_reason(journal, settings.is_drill):
         # Before a restore on one node, STOP_OTHERS has shown that the stop command works.
         if reason is not Restart.ONE_NODE and journal.get(RestoreRun).controls:
             yield Step.STOP_ALL

@@ -215,7 +215,7 @@ def _get_reason(context: Context) -> Restart:
     fault = context.journal.get(RestoreRun).fault
     if isinstance(fault, NeedsRestart):
         return Restart[fault.reason]
-    return restart_reason(context.journal, context.settings.drill) or Restart.ONE_NODE
+    return restart_reason(context.journal, context.settings.is_drill) or Restart.ONE_NODE
 
 
 def request_stop_all(context: Context) -> list[Operation]:

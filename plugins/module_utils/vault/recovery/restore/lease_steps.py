@@ -29,14 +29,14 @@ from .snapshot_choice import make_downloads, open_stores, repeat_replay, starts_
 
 def is_needed(state: State, settings: Settings) -> bool:
     """Return whether this run or the interrupted one drops leases, and the chosen snapshot still has them."""
-    is_wanted = bool(settings.drop_leases or _get_sent_paths(state))
+    is_wanted = bool(settings.restore.drop_leases or _get_sent_paths(state))
     return is_wanted and "dropped_leases" not in state["chosen"]
 
 
 def drop(context: Context) -> None:
     """Write the copy, and show what it lacks. Check mode keeps no file."""
     _compare_with_sent(context)
-    if not context.settings.drop_leases:
+    if not context.settings.restore.drop_leases:
         return
     if context.run.check_mode:
         # /tmp is often too small for a snapshot.
@@ -60,7 +60,7 @@ def _compare_with_sent(context: Context) -> None:
     """For the plan, other paths make another snapshot. A forgotten variable would therefore restore the flood."""
     state = context.state
     sent_name = (state.get("snapshot") or ChosenSnapshot()).get("name")
-    sent_paths, paths = _get_sent_paths(state), set(context.settings.drop_leases)
+    sent_paths, paths = _get_sent_paths(state), set(context.settings.restore.drop_leases)
     if sent_name != state["chosen"]["name"] or sent_paths == paths or starts_over(context):
         return
     if sent_paths - paths:
@@ -98,7 +98,7 @@ def _write_copy(context: Context, source: ChosenSnapshot, directory: Path) -> Ch
     path = Path(source["path"])
     dest = directory / f"without-leases-{path.name}"
     try:
-        info, dropped = drop_leases(path, source["sha256"], context.settings.drop_leases, dest)
+        info, dropped = drop_leases(path, source["sha256"], context.settings.restore.drop_leases, dest)
     except SnapshotError as error:
         raise RecoveryError(f"{error} This run has restored nothing. Check vault_recovery_drop_leases.") from error
     chosen = context.state["chosen"].copy()

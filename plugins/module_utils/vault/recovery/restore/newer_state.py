@@ -14,6 +14,7 @@ from ...catalog.choice import Reason
 from ...snapshot.chosen import ChosenSnapshot, PassedOver, get_moment
 from ..common.newer_command import spell_request
 from ..engine.context import Context
+from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Question
 from ..engine.settings import Settings
 from ..engine.step import Interview
@@ -57,7 +58,9 @@ def _advise(settings: Settings, newer: PassedOver) -> list[str]:
 
 
 def _list_questions(context: Context) -> list[Question]:
-    is_unattended = context.run.check_mode or context.settings.drill or context.settings.failover_confirm
+    procedure = context.settings.procedure
+    is_confirmed_failover = isinstance(procedure, FailoverOptions) and procedure.confirm
+    is_unattended = context.run.check_mode or context.settings.is_drill or is_confirmed_failover
     text = f"Type {_NEWER} or {_OLDER} to choose the state"
     return [] if is_unattended else [Question(name=_STATE, text=text, is_secret=False, choices=[_NEWER, _OLDER])]
 

@@ -74,7 +74,7 @@ def iter_nodes(context: Context, plan: Mapping[str, Any]) -> Iterator[Fact]:
         server = " ".join(filter(None, [plan["product"], *plan["versions"]]))
         yield Fact("Nodes", f"{names}: {server}{', empty' if is_empty else ''}")
     if plan["action"] == REPLACE:
-        yield Fact(CAUTION, f"The restore REPLACES all data of the cluster {context.settings.confirm}.")
+        yield Fact(CAUTION, f"The restore REPLACES all data of the cluster {context.settings.restore.confirm}.")
     restarts_nodes = context.journal.get(RestoreRun).controls or context.run.kubernetes
     if not (is_empty and restarts_nodes):
         yield Fact("Steps", "; ".join(plan["steps"]))

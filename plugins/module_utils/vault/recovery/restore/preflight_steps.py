@@ -138,7 +138,7 @@ def _read_product(context: Context) -> str | None:
 def _lacks_login(context: Context) -> bool:
     """Return whether the plan would fail because nothing can log in. If no node responds, the plan reports that."""
     settings = context.settings
-    if settings.login or settings.drill:
+    if settings.login or settings.is_drill:
         return False
     with suppress(CustodesError):
         (first,) = context.pollers(context.nodes[:1])
@@ -152,7 +152,7 @@ def _lacks_target_token(context: Context) -> bool:
     """Return whether the operator has confirmed to replace a cluster that the key shares give no access to."""
     settings, state = context.settings, context.state
     has_own_cluster = state.get("temporary_cluster_id") or state.get("restore") == "done"
-    if not settings.confirm or settings.target_token or settings.drill or settings.failover_to or has_own_cluster:
+    if not settings.restore.confirm or settings.target_token or has_own_cluster:
         return False
     with suppress(CustodesError):
         active = [node.url for node in read_cluster(context.pollers(context.nodes)).nodes if node.http_status == 200]
@@ -251,7 +251,7 @@ def _make_plan(context: Context, chosen: ChosenSnapshot, *, is_preview: bool = F
         context.directory,
         context.journal,
         chosen,
-        settings.confirm,
+        settings.restore.confirm,
         free_bytes,
         settle_timeout=30.0,
         writes=not (run.check_mode or is_preview),

@@ -80,7 +80,7 @@ def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
     """Return the description for the journal. An archive grows, so a later run needs the request to recognize it."""
     chosen = found.to_dict()
     # The restored cluster may store a newer snapshot, which has no leases to drop.
-    may_lose_flood = context.settings.drop_leases and context.settings.request.kind is not Kind.FILE
+    may_lose_flood = context.settings.restore.drop_leases and context.settings.request.kind is not Kind.FILE
     has_two_states = passed_over.list_offered(chosen) or _get_picked(context)
     if found.replay or found.log_notes or may_lose_flood or has_two_states:
         chosen["request"] = context.settings.snapshot

@@ -99,7 +99,7 @@ def wait_redundant(context: Context) -> None:
     voters, problem = await_voters(context, context.settings.redundancy_timeout)
     lacks_restart = bool(context.state.get("restore")) and may_have_old_raft_keys(context.journal)
     postcheck = context.state.get("postcheck")
-    if lacks_restart and postcheck and not context.settings.drill:
+    if lacks_restart and postcheck and not context.settings.is_drill:
         postcheck["problems"].append(RESTART_ACTION)
     if lacks_restart and not problem:
         # Autopilot cannot know whether a node would get back into the cluster.
