@@ -135,6 +135,7 @@ from datetime import datetime, timedelta, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS, WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.defaults import FIRST_BYTE_TIMEOUT
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import (
     SnapshotFile,
     find_recent,
@@ -165,7 +166,7 @@ def main() -> None:
         {
             "dest": {"type": "path", "required": True},
             "max_age": {"type": WHOLE_SECONDS, "default": 0},
-            "first_byte_timeout": {"type": SECONDS, "default": 600.0},
+            "first_byte_timeout": {"type": SECONDS, "default": float(FIRST_BYTE_TIMEOUT)},
         }
     )
 

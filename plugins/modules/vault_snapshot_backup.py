@@ -174,18 +174,19 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
     CONNECTION_SPEC,
     SecurityDrModule,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import defaults
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import STORES_SPEC
 
 OPTIONS = {
-    "state_directory": {"type": "path", "default": "/var/lib/custodes/vault-snapshot"},
+    "state_directory": {"type": "path", "default": defaults.STATE_DIRECTORY},
     "metrics_file": {"type": "path"},
     "only_on_leader": {"type": "bool", "default": False},
     "min_interval": {"type": SECONDS, "default": 0.0},
     "rpo": {"type": SECONDS},
-    "first_byte_timeout": {"type": SECONDS, "default": 600.0},
-    "max_key_loss_percent": {"type": "float", "default": 50.0, "no_log": False},
-    "read_back_every": {"type": "int", "default": 7},
+    "first_byte_timeout": {"type": SECONDS, "default": float(defaults.FIRST_BYTE_TIMEOUT)},
+    "max_key_loss_percent": {"type": "float", "default": float(defaults.MAX_KEY_LOSS_PERCENT), "no_log": False},
+    "read_back_every": {"type": "int", "default": defaults.READ_BACK_EVERY},
     "accept_flagged": {"type": "bool", "default": False},
     "recovery_role": {"type": "str"},
     "seal_key_id": {"type": "str", "no_log": False},

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the tables of the documentation, and the files that derive from the declarations of the alerts.
+"""Generate the tables of the documentation, the copies of the defaults, and the files that derive from the alerts.
 
 python -m tools.reference           # write them
 python -m tools.reference --check   # list outdated files, and fail if there are any
@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import name_runbook
 from lab.attacks import ATTACKS
 from lab.situations import SITUATIONS
-from tools import declared_alerts, field_tables, metric_tables
+from tools import declared_alerts, defaults, field_tables, metric_tables
 from tools.checkout import ROOT, find_plugins
 from tools.earlier_names import earlier_names
 from tools.stored_formats import stored_formats
@@ -184,8 +184,16 @@ def regenerate(path: Path) -> str:
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
+    # The tables read some of the copies, so those come first.
+    has_outdated_defaults = _update(defaults.generate(), arguments)
     files = [LIST, DETECTION, COVERAGE, ALERTS, METRICS, UPGRADING, RUNBOOKS, *VARIABLES, *FORMATS]
     texts = {path: regenerate(path) for path in files} | declared_alerts.generate()
+    has_outdated_tables = _update(texts, arguments)
+    return int(arguments == ["--check"] and (has_outdated_defaults or has_outdated_tables))
+
+
+def _update(texts: dict[Path, str], arguments: list[str]) -> bool:
+    """Write or name the outdated files, and return whether there are any."""
     outdated = [path for path, text in texts.items() if path.read_text() != text]
     for path in outdated:
         if arguments == ["--check"]:
@@ -193,7 +201,7 @@ def main(arguments: list[str]) -> int:
         else:
             path.write_text(texts[path])
             print(f"wrote {path.relative_to(ROOT)}")
-    return int(arguments == ["--check"] and bool(outdated))
+    return bool(outdated)
 
 
 if __name__ == "__main__":

@@ -98,7 +98,7 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            "path": {"type": "path", "default": "/run/vault-recovery.lock"},
+            "path": {"type": "path", "default": node_lock.RECOVERY_LOCK},
             "holder": {"type": "dict", "required": True},
             "force_unlock": {"type": "str", "default": ""},
             "data_path": {"type": "path", "default": "/opt/vault/data"},

@@ -114,6 +114,7 @@ origin_responses:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.inspection import inspect_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import RECOVERY_LOCK
 
 
 def main() -> None:
@@ -121,7 +122,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "holder": {"type": "dict", "required": True},
-            "lock_path": {"type": "path", "default": "/run/vault-recovery.lock"},
+            "lock_path": {"type": "path", "default": RECOVERY_LOCK},
             "force_unlock": {"type": "str", "default": ""},
             "data_path": {"type": "path", "default": "/opt/vault/data"},
             "snapshot": {"type": "dict", "required": True},

@@ -119,6 +119,7 @@ record:
 
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.lock import RECOVERY_LOCK
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.site_actions import ACTIONS, SiteNode
 
 
@@ -133,7 +134,7 @@ def main() -> None:
             "discover": {"type": "bool", "default": False},
             "url": {"type": "str", "default": ""},
             "holder": {"type": "dict", "default": {}},
-            "lock_path": {"type": "path", "default": "/run/vault-recovery.lock"},
+            "lock_path": {"type": "path", "default": RECOVERY_LOCK},
             "force_unlock": {"type": "str", "default": ""},
             "old_nodes": {"type": "list", "elements": "dict", "default": []},
             "ca_certificates": {"type": "str"},

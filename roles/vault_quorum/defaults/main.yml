@@ -1,4 +1,5 @@
 ---
+# `make format` copies the values that procedure_options.py in module_utils/vault/recovery/engine declares.
 # Names of the hosts that are permanently lost. The operator sets them for each recovery.
 vault_quorum_lost: []
 

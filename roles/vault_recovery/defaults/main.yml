@@ -1,4 +1,5 @@
 ---
+# `make format` copies the values that settings.py and procedure_options.py in module_utils/vault/recovery/engine declare.
 # API addresses of the nodes. By default, the pods in vault_recovery_kubernetes, or vault_api_addr of every host in the inventory group `vault`.
 # A host without vault_api_addr reports the address and the systemd unit of its server.
 vault_recovery_nodes: []

@@ -1,5 +1,5 @@
 ---
-# meta/argument_specs.yml describes each variable. A test compares both files with module_utils/vault/protection/settings.py.
+# meta/argument_specs.yml describes each variable. `make format` copies the values from module_utils/vault/protection/settings.py.
 vault_restore_test_state: present
 vault_restore_test_stores: []
 vault_restore_test_node: {}

@@ -1,5 +1,5 @@
 ---
-# meta/argument_specs.yml describes each variable. A test compares both files with module_utils/vault/protection/settings.py.
+# meta/argument_specs.yml describes each variable. `make format` copies the values from module_utils/vault/protection/settings.py.
 # The defaults from __vault_snapshot_plan follow vault_rpo, if it is set.
 vault_snapshot_name: ""
 vault_snapshot_vault:

@@ -20,6 +20,7 @@ from ...base.times import parse_exact_time, parse_time
 from ...base.untrusted import sanitize
 from ...vault_api.client import VaultClient
 from ...vault_api.login import auth
+from ..node.lock import RECOVERY_LOCK
 from ..raft_log.archive import Archive, name_owner
 from ..raft_log.chain import Member
 from ..raft_log.files import NodeLog
@@ -30,12 +31,11 @@ from ..raft_log.status import Mailbox
 from ..snapshot.archive import SnapshotInfo
 from ..stores.options import parse_stores
 from . import job, restore_note, state
+from .defaults import LOG_KEEP_DAYS
 from .download import Source
 from .log_retention import prune_log
 from .own_site import OwnSite, read_own_record
-from .settings import LOG_KEEP_DAYS, Settings
-
-RECOVERY_LOCK = "/run/vault-recovery.lock"
+from .settings import Settings
 
 
 class OwnNode:

@@ -19,6 +19,7 @@ from ...base.settings import read_duration
 from ...base.untrusted import load_object_at
 from ..stores.identity import identify
 from ..stores.options import parse_stores
+from .defaults import FIRST_BYTE_TIMEOUT, READ_BACK_EVERY
 from .schedule import DAY, HOUR, MIN_RPO, get_interval
 
 Options = Mapping[str, Any]
@@ -84,10 +85,10 @@ class Plan:
     on_calendar: str = "*-*-* 02:00:00"
     kubernetes_schedule: str = "0 2 * * *"
     randomized_delay: str = "30m"
-    read_back_every: int = 7
+    read_back_every: int = READ_BACK_EVERY
     timeout: str = "4h"
     kubernetes_deadline: int = 14400
-    first_byte_timeout: float = 600
+    first_byte_timeout: float = FIRST_BYTE_TIMEOUT
     starting_deadline: int = 21600
     config: Options = field(default_factory=dict)
     destinations: Sequence[Options] = ()

@@ -20,16 +20,15 @@ from ..catalog.escrows import locate_escrow
 from ..stores import open_store
 from ..stores.base import Store
 from ..stores.options import parse_stores
+from .defaults import FIRST_BYTE_TIMEOUT, LOG_KEEP_DAYS, MAX_KEY_LOSS_PERCENT, READ_BACK_EVERY
 from .retention import Retention
 from .schedule import read_rpo
 from .server_files import get_lock_days, locate_plain
 
-LOG_KEEP_DAYS = 2
-
 _NUMERIC_OPTIONS = {
-    "first_byte_timeout": (600.0, 0.0),
-    "max_key_loss_percent": (50.0, 0.0),
-    "read_back_every": (7, 0),
+    "first_byte_timeout": (float(FIRST_BYTE_TIMEOUT), 0.0),
+    "max_key_loss_percent": (float(MAX_KEY_LOSS_PERCENT), 0.0),
+    "read_back_every": (READ_BACK_EVERY, 0),
     "min_interval": (0.0, 0.0),
 }
 """Default and minimum of each option."""

@@ -28,6 +28,7 @@ from ...base.errors import FileError
 from ...base.formats import check_format
 
 FORMAT = 1
+RECOVERY_LOCK = "/run/vault-recovery.lock"
 RACE_GRACE_PERIOD = 15.0
 """Seconds allowed for a recovery that lost the race on one node to release its locks on the other nodes."""
 

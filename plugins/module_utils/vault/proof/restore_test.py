@@ -31,6 +31,7 @@ from ...base.settings import Kind, read
 from ...base.times import format_now
 from ...base.untrusted import sanitize
 from ...vault_api.mounts.secrets import check_secret
+from ..backup.defaults import RESTORE_TEST_MAX_KEY_LOSS_PERCENT
 from ..backup.restore_schedule import ROUND_SECONDS, end_schedule, find_overdue_time
 from ..catalog.copies import isolate_store, iter_valid_copies, sort_newest_first
 from ..catalog.evidence import add_trial, read_record, summarize_found
@@ -100,7 +101,7 @@ class Settings:
             "stores": ((list, dict, str), []),
             "node": (dict, {}),
             "canaries": (list, []),
-            "max_key_loss_percent": (float, 50),
+            "max_key_loss_percent": (float, RESTORE_TEST_MAX_KEY_LOSS_PERCENT),
             "state_directory": (str, "/var/lib/custodes/restore-test"),
             "metrics_file": (str, None),
             "server": (dict, None),

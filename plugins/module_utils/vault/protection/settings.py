@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Every setting of protect_vault and of the agents.
 
-A test compares these declarations with the defaults and the argument specs of the roles, which describe each setting.
+`make format` copies the defaults into the roles, whose argument specs describe each setting.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from ...base.durations import WHOLE_SECONDS, format_duration, parse_duration
 from ...base.host import exporter
 from ...settings.declaration import Basis, Kept, Options, Settings, declare
 from ...settings.parsers import as_given, one_of, to_bool, to_dict, to_list, to_text, to_words
+from ..backup.defaults import LOG_KEEP_DAYS, MAX_KEY_LOSS_PERCENT, RESTORE_TEST_MAX_KEY_LOSS_PERCENT, STATE_DIRECTORY
 from ..backup.objective import Deployed, Objective, derive_plan
 from ..stores.spec import StoreSpec, read_stores
 
 DEFAULT_RPO = "30m"
 DEFAULT_LOCK = "requirements.lock"
-STATE_DIRECTORY = "/var/lib/custodes/vault-snapshot"
 _POD_SECURITY_CONTEXT = {
     "runAsNonRoot": True,
     "runAsUser": 65532,
@@ -175,7 +175,7 @@ class AgentSettings(PackageSettings):
     state_directory: str = declare(
         lambda basis: STATE_DIRECTORY + _get_suffix(basis), to_text, Kept.CONFIG | Kept.KIT_ALWAYS
     )
-    max_key_loss_percent: int = declare(50, _to_int, Kept.CONFIG | Kept.KIT_ALWAYS)
+    max_key_loss_percent: int = declare(MAX_KEY_LOSS_PERCENT, _to_int, Kept.CONFIG | Kept.KIT_ALWAYS)
     read_back_every: int = declare(_from_objective("read_back_every"), _to_int, Kept.CONFIG | Kept.KIT)
     first_byte_timeout: float = declare(_from_objective("first_byte_timeout"), parse_duration, Kept.CONFIG | Kept.KIT)
     seal_key_id: str = declare("", to_text, Kept.CONFIG | Kept.KIT)
@@ -212,7 +212,7 @@ class HostSettings(AgentSettings):
     timeout: str = declare(_from_objective("timeout"), _to_time_span, Kept.HOST | Kept.KIT)
     io_class: str = declare("idle", one_of("idle", "best-effort"), Kept.HOST | Kept.KIT)
     metrics_directory: str = declare(exporter.DEFAULT_DIRECTORY, to_text, Kept.HOST | Kept.KIT_ALWAYS)
-    log_keep_days: float = declare(2, _to_days, Kept.HOST | Kept.KIT_ALWAYS)
+    log_keep_days: float = declare(LOG_KEEP_DAYS, _to_days, Kept.HOST | Kept.KIT_ALWAYS)
     bound_cidrs: list[str] = declare([], to_words)
     secret_id_ttl: int = declare(0, WHOLE_SECONDS)
     # A credential stays on its host while an option refers to it. So does the login that the other four create.
@@ -257,7 +257,7 @@ class RestoreTestSettings(Settings):
 
     state: str = declare("present", one_of("present", "absent"), Kept.HOST | Kept.KIT)
     canaries: list[str] = declare([], to_list, Kept.CONFIG | Kept.KIT)
-    max_key_loss_percent: int = declare(50, _to_int, Kept.CONFIG | Kept.KIT)
+    max_key_loss_percent: int = declare(RESTORE_TEST_MAX_KEY_LOSS_PERCENT, _to_int, Kept.CONFIG | Kept.KIT)
     timeout: str = declare("2h", _to_time_span, Kept.HOST | Kept.KIT)
     io_class: str = declare("idle", one_of("idle", "best-effort"), Kept.HOST | Kept.KIT)
     memory_max: str = declare("50%", to_text, Kept.HOST | Kept.KIT)
