@@ -13,10 +13,11 @@ from urllib.parse import urlsplit
 from ....services.service_files import find_paths
 from ....settings.declaration import Options
 from ....vault_api.login.snapshot_access import Access
+from ...backup.defaults import STATE_DIRECTORY
 from ...node.agent.jobs import SECRET_ID, RestoreTestJob, SnapshotJob
 from ...node.agent.units import RestoreTestUnits, SnapshotUnits
 from ..host import Facts
-from ..settings import STATE_DIRECTORY, RestoreTestSettings
+from ..settings import RestoreTestSettings
 from .agent import HostAgent
 from .restore_test import RestoreTest
 
