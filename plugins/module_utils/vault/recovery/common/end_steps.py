@@ -11,6 +11,7 @@ from typing import Any
 
 from ....report.terminal import render_brief, render_lines
 from ..engine.context import Context
+from ..engine.procedure_options import FailoverOptions
 from ..report.builder import RunResult
 from ..report.files import require_canary_step, write_metrics, write_record
 from ..report.next_steps import Situation
@@ -52,7 +53,7 @@ def describe_situation(context: Context) -> Situation:
         inventories=() if has_current_kit else settings.inventories,
         is_copy=context.takes_over is False,
         new_machines=machines if has_new_machines else "",
-        moves_clients=bool(settings.failover_command),
+        moves_clients=settings.is_failover and bool(settings.get(FailoverOptions).command),
         directory="" if is_usual_directory else str(context.directory),
     )
 
