@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from ..base.text import escape_line, escape_markdown, markdown_row
 from .frame import VERDICT_SYMBOLS
-from .model import MAX_ROWS, Cell, Fix, Report, Section, Table, Verdict
+from .model import Cell, Fix, Report, Section, Table, Verdict
 from .page import STYLES
 from .repeats import share_fixes
 
@@ -58,7 +58,7 @@ def _format_section(section: Section) -> Iterator[str]:
 
 
 def _format_table(table: Table) -> Iterator[str]:
-    rows, rest = table.limit(MAX_ROWS)
+    rows, rest = table.limit(table.file_rows)
     columns = table.columns or [""] * len(rows[0])
     lines = [markdown_row(*columns), "|" + " --- |" * len(columns)]
     yield "\n".join([*lines, *(markdown_row(*map(_format_cell, row)) for row in rows)])

@@ -76,11 +76,15 @@ Cell = Union[str, Verdict, Fix]
 
 
 class Table(NamedTuple):
-    """Many things of one kind. The screen shows the first `screen_rows`. With empty `columns`, there is no head."""
+    """Many things of one kind. With empty `columns`, there is no head.
+
+    The screen shows the first `screen_rows`, and a file the first `file_rows`.
+    """
 
     columns: Sequence[str]
     rows: Sequence[Sequence[Cell]]
     screen_rows: int = 10
+    file_rows: int = MAX_ROWS
 
     def limit(self, count: int) -> tuple[Sequence[Sequence[Cell]], str]:
         """Return the first rows, and a sentence on the others or ""."""

@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 import textwrap
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +24,7 @@ _LABEL_WIDTH, _MAX_LABEL_LENGTH, _MAX_LABEL_LINES = 290, 38, 3
 def render_page(report: Report) -> str:
     """Return the page."""
     page = Page(Path(__file__).with_name("report.html.j2"), draw=_draw)
-    return page.render(report.title, report=share_fixes(report), styles=STYLES, caution=CAUTION, max_rows=MAX_ROWS)
+    return page.render(report.title, report=share_fixes(report), styles=STYLES, caution=CAUTION)
 
 
 def _draw(timeline: Timeline) -> Any:
