@@ -18,9 +18,9 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import list_values, mask_values
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.bench import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.controller import check_controller
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.report import build_report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.run import find_failure, prove
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
     Settings,
@@ -30,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.restore_input import (
     VARIABLES,
     ask_key_shares,
@@ -54,7 +55,6 @@ _VARIABLES = (
     *VARIABLES,
     *("vault_proof_token", "vault_proof_directory", "vault_protect_previous_auth"),
 )
-_COLORS = {"passed": "green", "aborted": "yellow", "failed": "red"}
 
 
 class ActionModule(Action):
@@ -106,13 +106,15 @@ class ActionModule(Action):
             source = record.pop("source")
             if args["for_drill"]:
                 return {"changed": False, "proof": record, "source": source}
-            files = self._show(record, Path(controller_path(variables.get("vault_proof_directory") or ".")))
+            report, stem = build_report(record), Path(variables.get("vault_proof_directory") or ".", "vault-proof")
+            show(report)
+            result = conclude(report, record, stem, check_mode=self._task.check_mode)
         except (CustodesError, AnsibleError, OSError, ValueError) as error:
             return {"failed": True, "msg": hide(str(error), variables, secrets)}
         finally:
             stack.close()
         failure = find_failure(record)
-        return {"changed": False, "files": files, **({"failed": True, "msg": failure} if failure else {})}
+        return {**result, "failed": True, "msg": failure} if failure else result
 
     def _prove_on(
         self, channel: Channel, request: Request, loan: dict[str, Any], programs: dict[str, str]
@@ -121,15 +123,6 @@ class ActionModule(Action):
         program = {"program": request.new_program} if "/" in request.new_program else {}
         with uploaded(self._connection, channel.host.name, program | programs) as uploads:
             return channel.run("prove_recovery", {**options, **loan, **uploads})
-
-    def _show(self, record: dict[str, Any], directory: Path) -> list[str]:
-        for line, style in report.format_lines(record):
-            Display().display(line, color=_COLORS.get(style))
-        if self._task.check_mode:
-            return []
-        files = [str(file) for file in report.write_files(record, directory)]
-        Display().display(f"Page: {files[0]}\nJSON: {files[1]}")
-        return files
 
 
 def _require_equipment(host_variables: Mapping[str, Any]) -> None:

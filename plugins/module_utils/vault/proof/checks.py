@@ -20,7 +20,8 @@ TITLES = {
 
 
 class Check(NamedTuple):
-    """A result, and one or two sentences for people."""
+    """A result, and one or two sentences for people. `fixed_by` is the playbook that fixes a failure."""
 
     result: str
     detail: str
+    fixed_by: str = ""

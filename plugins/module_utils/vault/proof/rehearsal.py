@@ -29,6 +29,7 @@ from .content import find_secret
 from .mount_check import check_mounts
 from .shares import Shares, check_shares
 
+_PROTECT = "protect_vault"
 _NO_SEAL = (
     "An empty node does not start with the cluster's seal, so the snapshot was not tried. The node uses the cloud "
     "credentials in your environment, such as AWS_ACCESS_KEY_ID or AWS_PROFILE, or "
@@ -125,7 +126,7 @@ class Rehearsal:
             reader = VaultClient(replace(client.connection, namespace=recovery.canary_namespace or None), session.token)
             problems = [check_secret(reader, path).problem for path in recovery.canaries]
         except VaultError as error:
-            return Check(FAILED, f"{error} Run protect_vault, and replace your copies of the kit.")
+            return Check(FAILED, f"{error} Run protect_vault, and replace your copies of the kit.", _PROTECT)
         # A token of a namespace cannot test the mounts of the root namespace.
         client.token = None if recovery.login_namespace else session.token
         if any(problems):
@@ -140,8 +141,10 @@ class Rehearsal:
         stores = [open_store(options) for options in recovery.list_escrow_stores(recovery.stores)]
         escrows = list_candidates(stores, subject.snapshot.to_dict(), problems.append)
         if not escrows:
-            result, missing = (NOT_TESTED, "") if problems else (FAILED, " Run protect_vault to make one.")
-            return Check(result, " ".join([f"No escrow snapshot of this cluster was found.{missing}", *problems]))
+            missing = "No escrow snapshot of this cluster was found."
+            if problems:
+                return Check(NOT_TESTED, " ".join([missing, *problems]))
+            return Check(FAILED, f"{missing} Run protect_vault to make one.", _PROTECT)
         if not self._request.key_shares:
             return Check(NOT_TESTED, "It needs the recovery key shares.")
         newest = Keys.read_file(subject.snapshot.path)
@@ -157,7 +160,8 @@ class Rehearsal:
                 self.escrow = escrow.copy.entry.name
                 return self._restore_combined(name, keys, shares.quorum)
             problems.append(f"{name} has another root key." if root_key else f"The shares do not unseal {name}.")
-        return Check(FAILED, f"{' '.join(problems[:3])} If the shares are right, run protect_vault for a new escrow.")
+        advice = "If the shares are right, run protect_vault for a new escrow."
+        return Check(FAILED, " ".join([*problems[:3], advice]), _PROTECT)
 
     def _restore_combined(self, name: str, keys: Keys, quorum: Sequence[str]) -> Check:
         snapshot, path = self._subject.snapshot, self._bench.directory / "combined.snap"

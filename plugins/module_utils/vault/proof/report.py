@@ -1,69 +1,67 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Show the record of a proof on a terminal and as a page."""
+"""Build the report of a proof from its record."""
 
 from __future__ import annotations
 
-import textwrap
-from collections.abc import Iterator
-from pathlib import Path
+from collections.abc import Mapping
+from typing import Any
 
-from ...base.disk.files import new_file, write_json
-from ...base.text import escape_line
-from ...report.frame import Page
+from ...report.commands import format_playbooks
+from ...report.model import Cell, Evidence, Fix, Level, Notice, Report, Row, Section, Table, Verdict
 from .checks import FAILED, NOT_TESTED, PROVEN
-from .run import Record
 from .upgrade import BREAKS, SAFE, UNKNOWN
 
-NAME = "vault-proof"
-STYLES = {
-    PROVEN: "passed",
-    SAFE: "passed",
-    NOT_TESTED: "aborted",
-    UNKNOWN: "aborted",
-    FAILED: "failed",
-    BREAKS: "failed",
+_HEADLINES = {
+    FAILED: Verdict("A check has failed", Level.BAD),
+    BREAKS: Verdict("The change breaks the cluster", Level.BAD),
+    UNKNOWN: Verdict("It is unknown whether the change is safe", Level.DOUBTFUL),
+    NOT_TESTED: Verdict("Not everything could be tested", Level.DOUBTFUL),
+    SAFE: Verdict("Everything is proven, and the change is safe", Level.GOOD),
+    PROVEN: Verdict("Everything is proven", Level.GOOD),
 }
-_WIDTH = 100
+"""The headline for each result. The worst is first."""
+_RUN_AGAIN = "With the inventory and the variables that have protected the cluster, not those of the kit, run:"
 
 
-def format_lines(record: Record) -> Iterator[tuple[str, str]]:
-    """Yield each line with its style, or with ""."""
-    yield f"Proof of {escape_line(record['snapshot'])}\n", ""
-    for check in record["checks"]:
-        yield f"{check['title']:<37} {check['result']}", STYLES[check["result"]]
-        yield _wrap(check["detail"], "    "), ""
-    yield from ((_wrap(note, ""), "") for note in record["notes"])
-    if not (upgrade := record["upgrade"]):
-        return
-    yield escape_line(f"From {upgrade['from']} to {upgrade['to']}: {upgrade['verdict']}"), STYLES[upgrade["verdict"]]
-    if counts := [f"{one['kind']}: {one['total']}" for one in upgrade["compared"]]:
-        yield _wrap(f"Compared {', '.join(counts)}.", ""), ""
-    for title, items in (("What breaks:", upgrade["breaks"]), ("Not tested:", upgrade["not_tested"])):
-        if items:
-            yield "\n".join([title, *(_wrap(item, "  - ") for item in items)]), ""
-    yield _wrap(f"The way back: {upgrade['way_back']}", ""), ""
+def build_report(record: Mapping[str, Any]) -> Report:
+    """Return the report."""
+    checks, upgrade = record["checks"], record["upgrade"]
+    rows = [_make_row(check["title"], check["result"], check["detail"]) for check in checks]
+    if upgrade:
+        programs = f"From {upgrade['from']} to {upgrade['to']}."
+        rows.append(_make_row("The new program works", upgrade["verdict"], programs))
+    results = {row.verdict.text for row in rows}
+    playbooks = [check["fixed_by"] for check in checks if check.get("fixed_by")]
+    return Report(
+        title=f"Would the recovery of {record['cluster'] or 'this cluster'} work?",
+        headline=next(headline for result, headline in _HEADLINES.items() if result in results),
+        scope=[
+            f"Proof of {record['snapshot']} on isolated nodes at {record['proven_at']}. The cluster was not changed."
+        ],
+        attention=list(map(Notice, record["notes"])),
+        sections=[Section("Checks", rows), *(_describe_upgrade(upgrade) if upgrade else [])],
+        next_steps=[Fix(_RUN_AGAIN, format_playbooks(name)) for name in playbooks],
+    )
 
 
-def _wrap(text: str, first: str) -> str:
-    wrapper = textwrap.TextWrapper(_WIDTH, break_long_words=False, break_on_hyphens=False)
-    wrapper.initial_indent, wrapper.subsequent_indent = first, " " * len(first)
-    return wrapper.fill(escape_line(text))
+def _make_row(title: str, result: str, detail: str) -> Row:
+    level = _HEADLINES[result].level
+    return Row(title, Verdict(result, level), Evidence(detail, "this snapshot" if level is Level.GOOD else ""))
 
 
-def render_page(record: Record) -> str:
-    """Return the page."""
-    results = {check["result"] for check in record["checks"]}
-    worst = next(result for result in (FAILED, NOT_TESTED, PROVEN) if result in results)
-    title = f"Would the recovery of {record['cluster'] or 'this cluster'} work?"
-    return Page(Path(__file__).with_name("proof.html.j2")).render(title, record=record, styles=STYLES, worst=worst)
+def _describe_upgrade(upgrade: Mapping[str, Any]) -> list[Section]:
+    tallies = [(one["kind"], str(one["total"]), _judge_tally(one)) for one in upgrade["compared"]]
+    return [
+        Section("What breaks", notices=list(map(Notice, upgrade["breaks"]))),
+        Section("The way back", notices=[Notice(upgrade["way_back"])]),
+        Section("What was compared", table=Table(("Kind", "Before", "Afterward"), tallies, len(tallies))),
+        Section("Not tested", notices=list(map(Notice, upgrade["not_tested"]))),
+    ]
 
 
-def write_files(record: Record, directory: Path) -> list[Path]:
-    """Write the page and the JSON, and return their paths. Raises FileError."""
-    page, data = directory / f"{NAME}.html", directory / f"{NAME}.json"
-    with new_file(page) as file:
-        file.write(render_page(record).encode())
-    write_json(data, record)
-    return [page, data]
+def _judge_tally(tally: Mapping[str, Any]) -> Cell:
+    if tally["different"]:
+        return Verdict(f"{tally['different']} broken", Level.BAD)
+    return Verdict("the same", Level.GOOD) if tally["total"] else ""
