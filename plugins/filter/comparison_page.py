@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from pathlib import Path
 from typing import Any
 
 DOCUMENTATION = r"""
@@ -40,10 +39,10 @@ _value:
 
 def comparison_page(result: Mapping[str, Any]) -> str:
     """Return the page."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.report import frame as page
+    from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.report import build_comparison
 
-    template = page.Page(Path(page.__file__).parents[1] / "vault" / "objects" / "comparison.html.j2")
-    return template.render(f"Comparison of {result['cluster']['name']} with a snapshot", result=result)
+    return render_page(build_comparison(result))
 
 
 class FilterModule:

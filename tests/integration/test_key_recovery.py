@@ -313,7 +313,7 @@ def test_new_keys_of_the_same_names_stay(world, tmp_path):
     paths = ("transit/keys/orders", "pki/issuer/default", "pki/config/issuers", "ssh/config/ca")
     before = [live.read(path) for path in paths]
     job, selected = make_job(world, tmp_path, **world.login), ["transit/keys/orders", "pki/", "ssh/"]
-    summary = " ".join(restore(job, compare(job, selected))["summary"])
+    summary = " ".join(map(str.strip, restore(job, compare(job, selected))["summary"]))
     assert [live.read(path) for path in paths] == before
     assert "the live default was left alone" in summary
     assert live.write("transit/decrypt/orders-restored-2", {"ciphertext": kept.ciphertext})["plaintext"] == TEXT

@@ -106,7 +106,7 @@ summary:
   returned: success, and if single objects failed
   type: list
   elements: str
-  sample: ["Objects: 1 restored. The record is /root/incident-42/record.jsonl."]
+  sample: ["Objects: 1 restored.", "  Record  /root/incident-42/record.jsonl"]
 """
 
 import os

@@ -26,6 +26,8 @@ WRITE, UNDELETE = "write", "undelete"
 THREADS = 4
 MAX_DIFFERENCES = 10_000
 """Further differences are only counted, so that the memory does not grow with the cluster."""
+MAX_LINES = 100
+"""The differences on a terminal."""
 ITEM_ERRORS = (VaultApiError, VaultPermissionError, VaultConfigError)
 """Errors that may affect only one object."""
 _BATCH = 512
@@ -298,21 +300,27 @@ def summarize(
     return dict(counts), sorted(differences, key=lambda one: (STATUSES.index(one.status), not one.action))
 
 
-def format_table(differences: Sequence[Difference], counts: dict[str, int], limit: int = 100) -> list[str]:
+def format_table(differences: Sequence[Difference], counts: dict[str, int], limit: int = MAX_LINES) -> list[str]:
     """Return the first `limit` differences and the totals as lines for a terminal."""
     width = min(max((len(one.path) for one in differences[:limit]), default=0), 60)
     lines = [
         escape_line(f"{one.status:<10} {one.path:<{width}}  {one.detail}{'; MAY GRANT ACCESS' * one.grants_access}")
         for one in differences[:limit]
     ]
+    return [*lines, format_totals(counts), *list_omissions(counts, len(differences[limit:]))]
+
+
+def format_totals(counts: dict[str, int]) -> str:
+    """Return the sentence with the number of objects by status."""
     totals = ", ".join(f"{counts[status]} {status}" for status in STATUSES if counts[status])
+    return f"Compared: {totals or 'nothing'}."
+
+
+def list_omissions(counts: dict[str, int], unlisted: int = 0) -> list[str]:
+    """Return a sentence for each kind of difference that is only counted."""
     notes = {
         "are left out by the filters": counts["filtered"],
-        "more are only in the files": len(differences[limit:]),
+        "more are only in the files": unlisted,
         f"are beyond the limit of {MAX_DIFFERENCES}: use narrower paths": counts["omitted"],
     }
-    return [
-        *lines,
-        f"Compared: {totals or 'nothing'}.",
-        *(f"{count} {text}." for text, count in notes.items() if count),
-    ]
+    return [f"{count} {text}." for text, count in notes.items() if count]

@@ -16,6 +16,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import Code, SecretsError, VaultApiError
+from ...report.model import Fix
 from . import secrets_objects
 from .secrets_compare import UNDELETE, Difference
 from .secrets_objects import KV1, KV2, PKI_ROLE, POLICY, Cluster, Collection
@@ -35,7 +36,7 @@ class Outcome(NamedTuple):
 
     result: str
     version_after: Optional[int] = None
-    todo: str = ""
+    todo: Fix = Fix()
     copy: str = ""
     problem: str = ""
 
@@ -89,7 +90,8 @@ def _write_version(
     if not is_done:
         if secrets_objects.fingerprint(KV2, state) != difference.seen:
             raise SecretsError(_CHANGED)
-        _check_history(live, target, difference.path, metadata or {}, current)
+        if refusal := _check_history(live, target, difference.path, metadata or {}, current):
+            return refusal
         try:
             response = live.write(f"{target.path}data/{name}", {"data": value, "options": {"cas": current}})
         except VaultApiError as error:
@@ -99,50 +101,52 @@ def _write_version(
         current = response.get("version")
         if not _is_equal(_read_version(live, target, name, current), value):
             raise SecretsError(f"Version {current} was written, but reading it back returns another value.")
-    todo = ""
+    todo = Fix()
     if difference.live_version is None:
         wanted = {key: settings[key] for key in _SETTINGS if settings.get(key) not in (None, 0, "0s", {})}
         if any((metadata or {}).get(key) != setting for key, setting in wanted.items()):
             live.write(target.get_api_path(name), wanted)
         if current != difference.snapshot_version:
-            todo = (
+            todo = Fix(
                 f"It was version {difference.snapshot_version}, and is now version {current}. Update pinned versions."
             )
     return Outcome(UNCHANGED if is_done else RESTORED, current, todo)
 
 
-def _check_history(live: Cluster, target: Collection, path: str, metadata: Mapping[str, Any], current: int) -> None:
+def _check_history(
+    live: Cluster, target: Collection, path: str, metadata: Mapping[str, Any], current: int
+) -> Optional[Outcome]:
     """Refuse a write that makes Vault remove a version that is not destroyed, because that cannot be undone."""
     if not current:
-        return
+        return None
     mount = live.read(f"{target.path}config", schema={"max_versions": int}) or {}
     limit = max(metadata.get("max_versions") or 0, mount.get("max_versions") or 0) or DEFAULT_MAX_VERSIONS
     versions = metadata["versions"].items()
     if lost := [number for number, one in versions if int(number) <= current + 1 - limit and not one.get("destroyed")]:
-        raise SecretsError(
-            f"A new version would remove version {', '.join(lost)}, because max_versions is {limit}. It was not "
-            f"written. Raise the limit, then run this again: vault kv metadata put -max-versions={len(versions) + 1} "
-            f"{shlex.quote(path)}"
-        )
+        problem = f"A new version would remove version {', '.join(lost)}, because max_versions is {limit}."
+        command = f"vault kv metadata put -max-versions={len(versions) + 1} {shlex.quote(path)}"
+        todo = Fix("Raise the limit, then run this again:", command)
+        return Outcome(FAILED, todo=todo, problem=f"{problem} It was not written.")
+    return None
 
 
 def _replace(
     snapshot: Cluster, live: Cluster, source_path: str, target: Collection, difference: Difference, keep_copy: KeepCopy
 ) -> Outcome:
     """Write an object that may have no check-and-set. A write between the read here and this write is lost."""
-    kind, path = difference.kind, difference.path
+    kind, path, quoted = difference.kind, difference.path, shlex.quote(difference.path)
     data = snapshot.read(source_path)
     if data is None:
         raise SecretsError("The snapshot has no readable value for it.")
     wanted = secrets_objects.describe(kind, data)
-    body, todo = dict(data if kind == KV1 else wanted), ""
+    body, todo = dict(data if kind == KV1 else wanted), Fix()
     if difference.seen == "absent" and target.type == "approle":
         body["role_id"] = (snapshot.read(f"{source_path}/role-id") or {}).get("role_id")
-        todo = f"It has its old role ID, but no secret ID. Issue new ones: vault write -f {shlex.quote(path)}/secret-id"
+        todo = Fix("It has its old role ID, but no secret ID. Issue new ones:", f"vault write -f {quoted}/secret-id")
     elif difference.seen == "absent" and target.type == "userpass":
         # Vault creates no user without a password. This one is never stored or shown.
         body["password"] = base64.b64encode(os.urandom(33)).decode()
-        todo = f"The user has a random password. Set a new one: vault write {shlex.quote(path)}/password password=-"
+        todo = Fix("The user has a random password. Set a new one:", f"vault write {quoted}/password password=-")
     before = live.read(path)
     state = None if before is None else secrets_objects.describe(kind, before)
     if state == wanted:

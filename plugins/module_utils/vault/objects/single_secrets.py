@@ -16,10 +16,9 @@ import hmac
 import json
 import os
 import time
-from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -27,6 +26,7 @@ from ...base.disk.files import append_line, new_file, read_own_json, write_json
 from ...base.errors import CustodesError, SecretsError, VaultConfigError
 from ...base.text import escape_line
 from ...base.times import format_now, parse_time
+from ...report.terminal import render_lines
 from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import generate_root
 from ...vault_api.nodes.cluster_name import read_cluster_name
@@ -46,6 +46,7 @@ from . import secrets_compare
 from .engines.plan import KEY_KINDS, Plan
 from .engines.sides import OpenStorage
 from .engines.writer import Writer, sort_for_restore
+from .report import build_restore
 from .secrets_compare import ITEM_ERRORS, NEWER, SAME, UNREADABLE, Difference, Selection
 from .secrets_objects import KV2, Cluster, Collection
 from .secrets_write_back import FAILED, RESTORED, Outcome
@@ -211,6 +212,7 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
         "changed": False,
         "differences": describe_differences(differences),
         "table": [*secrets_compare.format_table(differences, counts), *map(escape_line, plan.notes)],
+        "limits": plan.notes,
         "restorable": len(restorable),
         "unrestorable": sum(_is_unrestorable(one, counts) for one in differences),
         "confirmations": _list_confirmations(restorable, cluster),
@@ -333,8 +335,9 @@ def run_restore(
             except CustodesError as error:
                 outcome = Outcome(FAILED, problem=str(error))
                 is_fatal = not isinstance(error, (SecretsError, *ITEM_ERRORS))
-            rows.append({**facts, **outcome._asdict()})
-            record("written", **rows[-1])
+            row = {**facts, **outcome._asdict(), "todo": str(outcome.todo)}
+            record("written", **row)
+            rows.append({**row, "fix": asdict(outcome.todo)})
             job.report(f"{number} of {len(chosen)}: {one.path}: {outcome.result}.")
             if is_fatal:
                 break
@@ -343,20 +346,14 @@ def run_restore(
 
 
 def _summarize(rows: list[dict[str, Any]], skipped: list[str], untried: int, record: Path) -> dict[str, Any]:
-    counts = Counter(row["result"] for row in rows) + Counter({"not confirmed": len(skipped), "not tried": untried})
     problems = [f"{row['path']}: {row['problem']}" for row in rows if row["problem"]]
-    lines = [
-        f"Objects: {', '.join(f'{count} {result}' for result, count in counts.items())}. The record is {record}.",
-        *(f"{path} was not restored, because it was not confirmed." for path in skipped),
-        *(f"To do for {row['path']}: {row['todo']}" for row in rows if row["todo"]),
-        *(f"{row['path']} was replaced. Its previous content is in {row['copy']}." for row in rows if row["copy"]),
-    ]
-    result = {"changed": bool(counts[RESTORED] or problems), "objects": rows, "unconfirmed": skipped, "summary": lines}
+    result: dict[str, Any] = {"objects": rows, "unconfirmed": skipped, "untried": untried, "record_file": str(record)}
+    result["changed"] = bool(problems) or any(row["result"] == RESTORED for row in rows)
+    report = build_restore(result)
+    result["summary"] = [line.text for line in render_lines(report)]
     if problems:
-        message = (
-            f"Cannot restore every object. {' '.join(problems[:10])} {lines[0]} Fix the cause, and run this again."
-        )
-        message = "\n".join([message, *(line for line in lines if line.startswith("To do"))])
+        totals = f"{report.headline.text} The record is {record}."
+        message = f"Cannot restore every object. {' '.join(problems[:10])} {totals} Fix the cause, and run this again."
         result.update(failed=True, msg=message, error_type=SecretsError.__name__)
     return result
 

@@ -6,10 +6,12 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from ....base.errors import SecretsError
+from ....report.model import Fix
 from ..secrets_compare import CHANGED, MISSING, NEWER, OLDER, SAME, Difference, Selection
 from ..secrets_objects import ISSUER
 from ..secrets_write_back import NOT_RESTORED, RESTORED, UNCHANGED, Outcome
@@ -147,7 +149,8 @@ def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
     revocations.revoke_missing(mounts, issuers.list_certificates([old_id]))
     _configure_issuer(mounts, issuers, old_id, name)
     _complete_chains(mounts, issuers, old_id)
-    todo = _settle_default(mounts, old_id, live_id, live_default or "")
+    switch = _settle_default(mounts, old_id, live_id, live_default or "")
+    todo = []
     if old.get("revoked"):
         mounts.write(f"issuer/{live_id}/revoke")
     if old.get("key_id"):
@@ -159,7 +162,7 @@ def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
     urls = json.dumps([mounts.read_old("config/urls"), [old.get(field) for field in _ISSUER_SETTINGS]])
     if old.get("key_id") and live_id != old_id and ("issuer_id" in urls or old_id in urls):
         todo.append(f"Its certificates have URLs with its old ID. Redirect issuer/{old_id} to issuer/{live_id}.")
-    return Outcome(RESTORED, todo=" ".join(todo))
+    return Outcome(RESTORED, todo=Fix(" ".join([*todo, switch.advice]).strip(), switch.command))
 
 
 def _configure_issuer(mounts: Mounts, issuers: Issuers, old_id: str, name: str) -> None:
@@ -179,7 +182,7 @@ def _complete_chains(mounts: Mounts, issuers: Issuers, parent_id: str) -> None:
             _configure_issuer(mounts, issuers, old_id, issuers.choose_name(old_id))
 
 
-def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str) -> list[str]:
+def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str) -> Fix:
     """Keep the live default. Without one, take that of the snapshot. Return what the operator must still do."""
     old = mounts.read_old("config/issuers")
     was_default = old.get("default") == old_id
@@ -187,16 +190,17 @@ def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str
         if was_default:
             follows = bool(old.get("default_follows_latest_issuer"))
             mounts.write("config/issuers", default=live_id, default_follows_latest_issuer=follows)
-        return []
+        return Fix()
     # With default_follows_latest_issuer, an import can move the default.
     if mounts.read_live("config/issuers").get("default") != live_default:
         mounts.write("config/issuers", default=live_default)
     path = mounts.target.path
-    todo = (
+    advice = (
         f"It was the default, but the live default was left alone. So {path}crl DOES NOT LIST ITS REVOCATIONS, only "
-        f"{path}issuer/{live_id}/crl does. To switch: vault write {path}config/issuers default={live_id}"
+        f"{path}issuer/{live_id}/crl does. To switch:"
     )
-    return [todo] if was_default else []
+    command = shlex.join(["vault", "write", f"{path}config/issuers", f"default={live_id}"])
+    return Fix(advice, command) if was_default else Fix()
 
 
 def _import_key(mounts: Mounts, old_id: str) -> bool:
@@ -217,16 +221,16 @@ def _restore_crl(mounts: Mounts) -> Outcome:
     if not imported and not lacks_revocations:
         if all(map(issuers.is_complete, issuers.old)):
             return Outcome(UNCHANGED)
-        return Outcome(NOT_RESTORED, todo="The revocations of an issuer return only with that issuer.")
+        return Outcome(NOT_RESTORED, todo=Fix("The revocations of an issuer return only with that issuer."))
     revocations.revoke_missing(mounts, certificates)
     lag = revocations.raise_numbers(mounts, imported)
     if lag > 0:
-        todo = (
+        todo = Fix(
             f"THE CRL'S NUMBER HAS GONE BACK by {lag}. A client that keeps the CRL with the highest number ignores the "
             "new ones, so clear its cache."
         )
     else:
-        todo = (
+        todo = Fix(
             "Its number is above that of the snapshot, but a CRL from after that moment may have had a higher one. "
             "Revoke again what was revoked since then."
         )

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from ....base.errors import SecretsError, VaultApiError
+from ....report.model import Fix
 from ..secrets_compare import SAME, Difference, Selection
 from ..secrets_objects import Cluster
 from ..secrets_write_back import RESTORED, UNCHANGED, Outcome
@@ -88,7 +89,8 @@ def restore(mounts: Mounts, path: str) -> Outcome:
     if ca.public_key not in [one.public_key for one in list_cas(mounts.live, mounts.target.path)]:
         raise SecretsError("The live mount has accepted the CA, but does not show its public key.")
     is_elsewhere = mounts.target.path != mounts.source.path
-    return Outcome(RESTORED, todo=f"It signs in {mounts.target.path}, not in {mounts.source.path}." * is_elsewhere)
+    todo = Fix(f"It signs in {mounts.target.path}, not in {mounts.source.path}.") if is_elsewhere else Fix()
+    return Outcome(RESTORED, todo=todo)
 
 
 def _import_issuer(mounts: Mounts, ca: Ca, live: list[Ca]) -> None:

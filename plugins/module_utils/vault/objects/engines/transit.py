@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from ....base.errors import SecretsError
 from ....base.times import parse_time
+from ....report.model import Fix
 from ..secrets_compare import CHANGED, MISSING, NEWER, SAME, Difference, Selection
 from ..secrets_write_back import RESTORED, UNCHANGED, Outcome
 from .sides import Mounts, iter_names
@@ -68,9 +69,9 @@ def restore(mounts: Mounts, path: str) -> Outcome:
             raise SecretsError(f"It was written as {place.name}, but differs in {', '.join(differing)}.")
     if _has_private_part(mounts, name, old):
         _prove(mounts, name, place.name, old)
-    todo = ""
+    todo = Fix()
     if place.name != name:
-        todo = (
+        todo = Fix(
             f"It is now {mounts.target.path}keys/{place.name}. Use that name for the old ciphertexts and signatures, "
             "and allow it in the policies."
         )

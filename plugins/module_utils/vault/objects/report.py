@@ -1,0 +1,73 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Build the reports for the results of vault_secrets_compare and vault_secrets_restore."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from ...report.model import Cell, Fact, Fix, Level, Notice, Report, Section, Table, Verdict
+from .secrets_compare import MAX_LINES, NEWER, format_totals, list_omissions
+
+
+def build_comparison(result: Mapping[str, Any]) -> Report:
+    """Return the report of a comparison."""
+    snapshot, counts = result["snapshot"], result["counts"]
+    facts = [Fact("Backup", f"{snapshot['name']}, taken at {snapshot['taken_at'] or 'an unknown time'}")]
+    if "replay" in snapshot:
+        facts.append(Fact("Log", f"continued with the archived log until {snapshot['replay']['recovered_to']}"))
+    warnings = [*snapshot["warnings"], *result.get("limits", []), *list_omissions(counts)]
+    rows = list(map(_describe_difference, result["differences"]))
+    level = Level.DOUBTFUL if rows or warnings else Level.GOOD
+    table = Table(("Status in the live cluster", "Object", "Detail", "Restore"), rows, MAX_LINES, len(rows))
+    return Report(
+        title=f"Comparison of {result['cluster']['name']} with a snapshot",
+        headline=Verdict(format_totals(counts), Level.BAD if result["unrestorable"] else level),
+        scope=[f"The live cluster {result['cluster']['name']} was compared at {result['compared_at']}."],
+        facts=facts,
+        attention=list(map(Notice, warnings)),
+        sections=[Section("Differences", table=table)],
+    )
+
+
+def _describe_difference(one: Mapping[str, Any]) -> list[Cell]:
+    status = Verdict(one["status"], Level.NEUTRAL if one["status"] == NEWER else Level.DOUBTFUL)
+    restore = one["action"] or "no restore"
+    return [status, one["path"], one["detail"], f"{restore}, MAY GRANT ACCESS" if one["grants_access"] else restore]
+
+
+def build_restore(result: Mapping[str, Any]) -> Report:
+    """Return the report of a restore."""
+    rows, skipped = result["objects"], result["unconfirmed"]
+    counts = Counter(row["result"] for row in rows)
+    counts += Counter({"not confirmed": len(skipped), "not tried": result["untried"]})
+    totals = ", ".join(f"{count} {outcome}" for outcome, count in counts.items())
+    problems = [Notice(f"{row['path']}: {row['problem']}") for row in rows if row["problem"]]
+    refusals = [Notice(f"Not restored, because not confirmed: {', '.join(skipped)}.")] if skipped else []
+    next_steps = list(_list_next_steps(rows))
+    level = Level.DOUBTFUL if skipped or next_steps else Level.GOOD
+    copies = [Notice(f"The previous content of {row['path']} is in {row['copy']}.") for row in rows if row["copy"]]
+    return Report(
+        title="Restore of single objects",
+        headline=Verdict(f"Objects: {totals}.", Level.BAD if problems else level),
+        facts=[Fact("Record", result["record_file"])],
+        attention=[*problems, *refusals],
+        sections=[Section("Replaced", notices=copies)],
+        next_steps=next_steps,
+    )
+
+
+def _list_next_steps(rows: Sequence[Mapping[str, Any]]) -> Iterator[Fix]:
+    """Yield each advice once, followed by the commands of its objects."""
+    groups = defaultdict(list)
+    for row in rows:
+        if row["todo"]:
+            groups[row["fix"]["advice"]].append(row)
+    for advice, group in groups.items():
+        paths = ", ".join(row["path"] for row in group)
+        first, *others = dict.fromkeys(row["fix"]["command"] for row in group)
+        yield Fix(f"To do for {paths}: {advice}", first)
+        yield from (Fix(command=command) for command in others)

@@ -1,0 +1,67 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The screen and the page of a comparison or a restore of secrets say the same."""
+
+from dataclasses import asdict
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.filter.comparison_page import comparison_page
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import secrets_compare
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.report import (
+    build_comparison,
+    build_restore,
+)
+from lab.reports import as_words, check_both
+
+POLICY = secrets_compare.Difference("sys/policies/acl/<app>", "policy", "missing", "deleted", "write", True)
+
+
+def make_comparison(*differences, **fields):
+    same = secrets_compare.Difference("secret/db", "kv2", "same")
+    counts, listed = secrets_compare.summarize([same, *differences], secrets_compare.Selection(["*"]))
+    return {
+        "cluster": {"name": "prod"},
+        "compared_at": "2026-11-24T14:10:00Z",
+        "snapshot": {"name": "prod.snap", "taken_at": None, "warnings": []},
+        "counts": counts,
+        "differences": [one._asdict() for one in listed],
+        "unrestorable": 0,
+        **fields,
+    }
+
+
+def make_row(path, fix, result="restored", problem=""):
+    return {"path": path, "result": result, "todo": str(fix), "fix": asdict(fix), "problem": problem, "copy": ""}
+
+
+def test_a_comparison_without_differences_is_good():
+    result = make_comparison()
+    check_both(build_comparison(result), comparison_page(result), "green", ["Compared: 1 same.", "an unknown time"])
+
+
+@pytest.mark.parametrize(("unrestorable", "color"), [(0, "yellow"), (1, "red")])
+def test_a_comparison_has_its_warnings_and_limits(unrestorable, color):
+    result = make_comparison(POLICY, limits=["transit/: Its keys were not compared."], unrestorable=unrestorable)
+    result["snapshot"] |= {"warnings": ["It may be from a copy."], "replay": {"recovered_to": "13:59"}}
+    result["counts"] |= {"filtered": 2, "omitted": 3}
+    sentences = [POLICY.path, "MAY GRANT ACCESS", "from a copy", "not compared", "2 are left out", "3 are beyond"]
+    check_both(build_comparison(result), comparison_page(result), color, [*sentences, "until 13:59"])
+
+
+def test_the_page_has_the_differences_that_the_screen_only_counts():
+    result = make_comparison(*(POLICY._replace(path=f"secret/n{number}") for number in range(300)))
+    assert "And 200 more" in as_words(build_comparison(result))
+    assert "secret/n299" in comparison_page(result)
+
+
+def test_the_advice_for_30_objects_stands_once_with_each_command():
+    commands = [f"vault write -f role/{number}/secret-id" for number in range(30)]
+    rows = [make_row(f"role/{number}", Fix("Issue new ones:", one)) for number, one in enumerate(commands)]
+    rows += [make_row(f"secret/{number}", Fix("Update pinned versions.")) for number in range(30)]
+    rows += [make_row("secret/full", Fix(), "failed", "It was not written.")]
+    report = build_restore({"objects": rows, "unconfirmed": ["pki/roles/web"], "untried": 2, "record_file": "r.jsonl"})
+    sentences = ["60 restored, 1 failed, 1 not confirmed, 2 not tried", "Issue new ones:", "Update pinned versions."]
+    check_both(report, render_page(report), "red", [*sentences, "It was not written.", "pki/roles/web"], commands)
