@@ -148,6 +148,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._vault_protection_summary
     _vault_recovered_backup:
       redirect: custodes.security_dr.internal._vault_recovered_backup
+    _vault_report:
+      redirect: custodes.security_dr.internal._vault_report
     _vault_rescue:
       redirect: custodes.security_dr.internal._vault_rescue
     _vault_sandbox:
@@ -343,6 +345,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._vault_protection_removal
     _vault_protection_summary:
       redirect: custodes.security_dr.internal._vault_protection_summary
+    _vault_report:
+      redirect: custodes.security_dr.internal._vault_report
     _vault_rescue:
       redirect: custodes.security_dr.internal._vault_rescue
     _vault_sandbox:

@@ -68,6 +68,11 @@
     __vault_secrets_grants: >-
       {{ vault_secrets_confirm_grants | default(__vault_secrets_answers.results | default([]) | selectattr('user_input', 'defined')
       | selectattr('user_input', 'eq', 'yes') | map(attribute='item')) }}
+    __vault_secrets_ignored: >-
+      {{ ['IGNORED: vault_recovery_snapshot. To choose the snapshot for a live cluster, set vault_secrets_snapshot.']
+      if vault_secrets_snapshot is undefined and vault_secrets_since is undefined and vault_recovery_snapshot | default('latest', true) != 'latest' else [] }}
+    __vault_secrets_shown: >-
+      {{ __vault_secrets_comparison | combine({'snapshot': {'warnings': __vault_secrets_ignored}}, recursive=true, list_merge='prepend') }}
     __vault_secrets_files: "{{ __vault_sandbox.secrets_directory | default(__vault_secrets_directory) }}"
     __vault_secrets_place: "{{ __vault_sandbox.host | default(inventory_hostname) }}"
     __vault_secrets_defaults: >-
@@ -141,23 +146,17 @@
     - name: Write the comparison as a page
       custodes.security_dr.safe_file:
         path: "{{ __vault_secrets_directory }}/comparison.html"
-        content: "{{ __vault_secrets_comparison | custodes.security_dr.comparison_page | b64encode }}"
+        content: "{{ __vault_secrets_shown | custodes.security_dr.comparison_page | b64encode }}"
         mode: "0600"
       check_mode: false
       changed_when: false
       no_log: true
 
     - name: Show the differences
-      ansible.builtin.debug:
-        msg: "{{ [heading] + ignored + snapshot.warnings + __vault_secrets_comparison.table + [files] }}"
-      vars:
-        snapshot: "{{ __vault_secrets_comparison.snapshot }}"
-        heading: "The live cluster {{ __vault_secrets_comparison.cluster.name }}, compared with {{ snapshot.replay.recovered_to | default(snapshot.name) }}:"
-        is_default: "{{ vault_secrets_snapshot is undefined and vault_secrets_since is undefined }}"
-        ignored: >-
-          {{ ['IGNORED: vault_recovery_snapshot. To choose the snapshot for a live cluster, set vault_secrets_snapshot.']
-          if is_default and vault_recovery_snapshot | default('latest', true) != 'latest' else [] }}
-        files: >-
+      custodes.security_dr._vault_report:
+        job: comparison
+        result: "{{ __vault_secrets_shown }}"
+        footer: >-
           All differences are in {{ __vault_secrets_directory }}/comparison.html, and on {{ __vault_secrets_place }} in
           {{ __vault_secrets_files }}/comparison.json.
 
@@ -219,9 +218,12 @@
           become: "{{ true if __vault_sandbox.host is defined else omit }}"
           register: __vault_secrets_result
 
+      always:
         - name: Show the result and the remaining work
-          ansible.builtin.debug:
-            msg: "{{ __vault_secrets_result.summary }}"
+          custodes.security_dr._vault_report:
+            job: restore
+            result: "{{ __vault_secrets_result }}"
+          when: __vault_secrets_result.record_file is defined
 
 - name: Repeat the warnings about the variables
   ansible.builtin.import_playbook: plays/_repeat_warnings.yml

@@ -101,14 +101,10 @@
       no_log: true
 
     - name: Show the review
-      ansible.builtin.debug:
-        msg: "{{ __vault_lost_window_review.summary + [page] + ([hint] if is_waiting else []) }}"
-      vars:
-        page: "The work list with its commands is {{ __vault_lost_window_page }}."
-        is_waiting: "{{ __vault_lost_window_review.counts.planned > 0 and vault_lost_window_until is not defined }}"
-        hint: >-
-          THE PLANNED ACCESS IS STILL VALID. To withdraw it, run this again with -e vault_lost_window_until=end.
-          After an intrusion, replace end with a time before the intrusion.
+      custodes.security_dr._vault_report:
+        job: lost_window
+        result: "{{ __vault_lost_window_review }}"
+        footer: "The work list with its commands is {{ __vault_lost_window_page }}."
 
     - name: Fail if no source has an entry from the window
       ansible.builtin.fail:
@@ -147,11 +143,13 @@
             directory: "{{ __vault_lost_window_directory }}"
           register: __vault_lost_window_repair
 
-        - name: Show the result and the open withdrawals
-          ansible.builtin.debug:
-            msg: "{{ __vault_lost_window_repair.summary }}"
-
       always:
+        - name: Show the result and the open withdrawals
+          custodes.security_dr._vault_report:
+            job: lost_window
+            result: "{{ __vault_lost_window_repair }}"
+          when: __vault_lost_window_repair.record is defined
+
         - name: Update the page
           custodes.security_dr.safe_file:
             path: "{{ __vault_lost_window_page }}"

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from pathlib import Path
 from typing import Any
 
 DOCUMENTATION = r"""
@@ -41,16 +40,10 @@ _value:
 
 def lost_window_page(result: Mapping[str, Any]) -> str:
     """Return the page."""
-    from ansible_collections.custodes.security_dr.plugins.module_utils.report import frame as page
-    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import kinds
-    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import duration
+    from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.summary import build_report
 
-    template, record = (
-        page.Page(Path(kinds.__file__).with_name("lost_window.html.j2"), duration=duration),
-        result["record"],
-    )
-    values = {"record": record, "counts": result["counts"], "urgent": (kinds.KEY_ROTATED, kinds.KEY_USED)}
-    return template.render(f"The lost window of {record['cluster']['name']}", **values)
+    return render_page(build_report(result))
 
 
 class FilterModule:

@@ -173,7 +173,7 @@ def review(client: VaultClient, options: Mapping[str, Any]) -> dict[str, Any]:
     write_json(directory / RECORD, record)
     report("The review is complete.")
     counts = summary.count_withdrawals(record)
-    return {"changed": False, "record": record, "counts": counts, "summary": summary.summarize(record)}
+    return {"changed": False, "record": record, "counts": counts, "summary": summary.list_lines({"record": record})}
 
 
 def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool) -> dict[str, Any]:
@@ -222,14 +222,12 @@ def repair(client: VaultClient, options: Mapping[str, Any], *, check_mode: bool)
             row["status"] = OPEN
             row["reason"] = "the CA refuses to revoke it, which it does for an expired certificate"
     write_json(directory / RECORD, record)
-    counts, lines = summary.count_withdrawals(record), list(summary.format_withdrawals(record))
-    if rebuilt:
-        lines.append(f"The CRL numbers of {', '.join(sorted(rebuilt))} may be lower than before. Clear the CRL caches.")
-    result = {"changed": bool(changed), "record": record, "counts": counts, "summary": lines}
+    counts = summary.count_withdrawals(record)
+    result = {"changed": bool(changed), "record": record, "counts": counts, "rebuilt_crls": sorted(rebuilt)}
+    result["summary"] = summary.list_lines(result)
     if failed := [f"{row['type']} {row['name']}: {row['reason']}" for row in rows if row["status"] == FAILED]:
-        message = (
-            f"Cannot withdraw all access. {lines[0]}. {'; '.join(failed[:10])}. Fix the cause, and run this again."
-        )
+        totals = summary.format_totals(record)
+        message = f"Cannot withdraw all access. {totals}. {'; '.join(failed[:10])}. Fix the cause, and run this again."
         result.update(failed=True, msg=message, error_type=AuditError.__name__)
     return result
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The record of a review as lines for a terminal. The page shows the same statements."""
+"""The limits, the totals and the report of a review."""
 
 from __future__ import annotations
 
@@ -9,15 +9,21 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ...report.model import Cell, Fact, Fix, Level, Notice, Report, Section, Table, Verdict
+from ...report.terminal import render_lines
 from ..recovery.report.summary import duration
 from . import kinds
 from .cluster import COMPARABLE
-from .record import ReviewRecord
+from .record import ReviewRecord, Withdrawal
 from .scan import UNKNOWN_DEVICE
 
-MAX_LINES = 10
-"""Paths per kind on a terminal."""
-
+_MAX_GAPS = 10
+_SCREEN_WITHDRAWALS = 50
+_STATUSES = {"planned": Level.NEUTRAL, "withdrawn again": Level.GOOD, "failed": Level.BAD, "open": Level.DOUBTFUL}
+_WITHDRAW = Fix(
+    "To withdraw it, run this again with -e vault_lost_window_until=end. After an intrusion, replace end with a time "
+    "before the intrusion."
+)
 _HIDDEN = {
     kinds.LEASE_CREATED: "The names of the accounts are HMACed. audit_non_hmac_response_keys=username would show them.",
     kinds.CERTIFICATE_ISSUED: "Serial numbers are HMACed. audit_non_hmac_response_keys=serial_number would show them.",
@@ -32,10 +38,10 @@ def list_limits(record: ReviewRecord) -> Iterator[str]:
     if not record["has_entries"]:
         yield "NOTHING IS KNOWN about the window, because no source has an entry from it. Any change may be lost."
     elif coverage["gap_count"]:
-        more = ", and more" if coverage["gap_count"] > MAX_LINES else ""
+        more = ", and more" if coverage["gap_count"] > _MAX_GAPS else ""
         yield (
             f"NOT COVERED: {minutes - coverage['covered_minutes']} of {minutes} minutes have no entry of the canary: "
-            f"{', '.join(coverage['not_covered'][:MAX_LINES])}{more}. Either Vault or the canary was down, or changes "
+            f"{', '.join(coverage['not_covered'][:_MAX_GAPS])}{more}. Either Vault or the canary was down, or changes "
             "are missing from this review."
         )
     for source in record["sources"]:
@@ -67,56 +73,105 @@ def count_withdrawals(record: ReviewRecord) -> dict[str, int]:
     rows = record["withdrawals"]
     counts = Counter(row["status"] for row in rows if row["name"])
     counts["open"] += record["withdrawal_counts"]["unresolved"]
-    return {status: counts[status] for status in ("planned", "withdrawn again", "failed", "open")}
+    return {status: counts[status] for status in _STATUSES}
 
 
-def format_withdrawals(record: ReviewRecord) -> Iterator[str]:
-    """Yield the totals, and the first withdrawals of each status."""
-    counts = count_withdrawals(record)
-    totals = ", ".join(f"{count} {status}" for status, count in counts.items() if count)
-    yield f"WITHDRAWN ACCESS: {totals or ('none found' if record['has_entries'] else 'unknown')}"
-    if count := record["withdrawal_counts"]["already_withdrawn"]:
-        yield f"  Withdrawn before this review: {count}"
-    for status, count in counts.items():
-        rows = [row for row in record["withdrawals"] if row["status"] == status][: 5 * MAX_LINES]
-        for row in rows:
-            labels = f" ({', '.join(row['labels'])})" if row["labels"] else ""
-            reason = f": {row['reason']}" if row["reason"] else ""
-            name = f"{row['name']}{labels}" if row["name"] else f"at {row['path']}"
-            yield f"  {status}: {row['type']} {name}, withdrawn at {row['time']} by {row['actor']}{reason}"
-        if count > len(rows):
-            yield f"  {status}: {count - len(rows)} more"
-    if others := [f"{one['kind']} ({one['count']})" for one in record["changes"] if one["kind"] in kinds.MANUAL]:
-        yield f"THE REPAIR DOES NOT REPEAT these changes, which may have withdrawn access too: {', '.join(others)}."
+def format_totals(record: ReviewRecord) -> str:
+    """Return the line with the number of withdrawals by status."""
+    totals = ", ".join(f"{count} {status}" for status, count in count_withdrawals(record).items() if count)
+    return f"WITHDRAWN ACCESS: {totals or ('none found' if record['has_entries'] else 'unknown')}"
 
 
-def summarize(record: ReviewRecord) -> list[str]:
-    """Return the lines of the whole review. Lost transit keys come first."""
-    window = record["window"]
-    lines = [
-        f"{record['cluster']['name']} has lost {duration(window['seconds'])}: {window['start']} to {window['end']}"
+def list_lines(result: Mapping[str, Any]) -> list[str]:
+    """Return the ``summary`` of a module's result."""
+    return [format_totals(result["record"]), *(line.text for line in render_lines(build_report(result)))]
+
+
+def build_report(result: Mapping[str, Any]) -> Report:
+    """Return the report for the result of a review or of a repair."""
+    record: ReviewRecord = result["record"]
+    name, window, counts = record["cluster"]["name"], record["window"], count_withdrawals(record)
+    lost_keys = [group for group in record["changes"] if group["kind"] in (kinds.KEY_ROTATED, kinds.KEY_USED)]
+    others = [group for group in record["changes"] if group not in lost_keys]
+    is_bad = lost_keys or counts["planned"] or counts["failed"] or not record["has_entries"]
+    earlier = record["withdrawal_counts"]["already_withdrawn"]
+    return Report(
+        title=f"The lost window of {name}",
+        headline=Verdict(f"{name} has lost {duration(window['seconds'])}", Level.BAD if is_bad else Level.DOUBTFUL),
+        summary=format_totals(record),
+        facts=[
+            Fact("Window", f"{window['start']} to {window['end']}"),
+            Fact("Sources", f"cover {record['coverage']['covered_minutes']} of {window['minutes']} minutes"),
+            Fact("Repairs", f"{earlier} withdrawn before this review. The file repairs.jsonl lists all repairs."),
+        ],
+        attention=[
+            *(Notice(f"DATA LOSS: {group['kind']}. The keys are listed below.") for group in lost_keys),
+            *map(Notice, record["limits"]),
+            *_list_remaining_work(record, result.get("rebuilt_crls", [])),
+        ],
+        sections=[
+            *map(_describe_kind, lost_keys),
+            Section("Sources", table=_tabulate_sources(record)),
+            *(_describe_status(record, status, count) for status, count in counts.items()),
+            *map(_describe_kind, others),
+            Section("Lost changes", notices=[] if record["changes"] else [Notice("The sources show none.")]),
+        ],
+    )
+
+
+def _list_remaining_work(record: ReviewRecord, rebuilt_crls: list[str]) -> Iterator[Notice]:
+    if count_withdrawals(record)["planned"]:
+        yield Notice("THE PLANNED ACCESS IS STILL VALID.", Fix() if record["until"] else _WITHDRAW)
+    if manual := ", ".join(
+        f"{one['kind']} ({one['count']})" for one in record["changes"] if one["kind"] in kinds.MANUAL
+    ):
+        yield Notice(f"THE REPAIR DOES NOT REPEAT these changes, which may have withdrawn access too: {manual}.")
+    if mounts := ", ".join(rebuilt_crls):
+        yield Notice(f"The CRL numbers of {mounts} may be lower than before.", Fix("Clear the CRL caches."))
+
+
+def _tabulate_sources(record: ReviewRecord) -> Table:
+    rows = []
+    for one in record["sources"]:
+        minutes = f"{one['covered_minutes']} of {record['window']['minutes']} minutes"
+        coverage = Verdict(minutes, Level.BAD if one["gap_count"] else Level.GOOD)
+        entries = f"{one['entries']} entries" + (f", the last at {one['last_entry_at']}" if one["entries"] else "")
+        gaps = f"not covered: {', '.join(one['not_covered'])}" if one["not_covered"] else ""
+        rows.append((f"{one['name']} ({one['type']})", coverage, entries, gaps))
+    return Table(("Source", "Covers", "Entries", "Gaps"), rows, len(rows))
+
+
+def _describe_status(record: ReviewRecord, status: str, count: int) -> Section:
+    rows = [_describe_withdrawal(one) for one in record["withdrawals"] if one["status"] == status]
+    notices = [Notice(f"{count - len(rows)} more are too many for the record.")] if count > len(rows) else []
+    table = Table(("Status", "Object", "Withdrawn", "Reason", "Command"), rows, _SCREEN_WITHDRAWALS, len(rows))
+    return Section(f"Withdrawn access: {count} {status}", notices=notices, table=table)
+
+
+def _describe_withdrawal(one: Withdrawal) -> list[Cell]:
+    level = _STATUSES[one["status"]]
+    name = one["name"] or f"at {one['path']}"
+    labels = f" ({', '.join(one['labels'])})" if one["labels"] else ""
+    sources = ", ".join(one["sources"]) or "the journal of another program"
+    return [
+        Verdict(one["status"], level),
+        f"{one['type']} {name}{labels}",
+        f"{one['time']} by {one['actor']}, in {sources}",
+        one["reason"],
+        Fix(command="" if level is Level.GOOD else one["command"]),
     ]
-    urgent = [group for group in record["changes"] if group["kind"] in (kinds.KEY_ROTATED, kinds.KEY_USED)]
-    lines += [line for group in urgent for line in _format_kind(group)]
-    lines += [
-        f"Source {one['name']}: covers {one['covered_minutes']} of {window['minutes']} minutes, "
-        f"{one['entries']} entries" + (f", the last at {one['last_entry_at']}" if one["entries"] else "")
-        for one in record["sources"]
-    ]
-    lines += record["limits"]
-    lines += [line for group in record["changes"] if group not in urgent for line in _format_kind(group)]
-    return [*lines, *format_withdrawals(record)]
 
 
-def _format_kind(group: Mapping[str, Any]) -> Iterator[str]:
-    yield f"{group['kind'].upper()} ({group['count']}): {group['advice']}"
-    for one in group["paths"][:MAX_LINES]:
-        details = [
-            f"{one['count']} times until {one['last_at']}" if one["count"] > 1 else one["last_at"],
-            *([f"version {one['versions'][-1]}"] if one["versions"] else []),
-            f"by {', '.join(one['actors'][-3:])}{' and others' if len(one['actors']) > 3 else ''}",
-            *one["notes"],
-        ]
-        yield f"  {one['path']}: {', '.join(details)}"
-    if group["path_count"] > MAX_LINES:
-        yield f"  {group['path_count'] - MAX_LINES} more paths"
+def _describe_kind(group: Mapping[str, Any]) -> Section:
+    notices = [Notice(group["advice"])]
+    if group["path_count"] > len(group["paths"]):
+        notices.append(Notice(f"Only changes.jsonl has all {group['path_count']} paths."))
+    table = Table(("Path", "Last change", "Client", "Detail", "Command"), list(map(_describe_path, group["paths"])))
+    return Section(f"Lost changes: {group['kind']} ({group['count']})", notices=notices, table=table)
+
+
+def _describe_path(one: Mapping[str, Any]) -> list[Cell]:
+    times = [f"{one['count']} times"] if one["count"] > 1 else []
+    versions = [f"version {', '.join(map(str, one['versions']))}"] if one["versions"] else []
+    detail = ", ".join([*times, *versions, *one["notes"]])
+    return [one["path"], one["last_at"], ", ".join(one["actors"]), detail, Fix(command=one["command"])]

@@ -1,0 +1,68 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The screen and the page of a review say the same."""
+
+import json
+from pathlib import Path
+
+from ansible_collections.custodes.security_dr.plugins.filter.lost_window_page import lost_window_page
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import kinds
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.summary import (
+    build_report,
+    list_lines,
+)
+from lab.reports import check_both
+
+RELEASED = Path(__file__).parents[3] / "released/38bdca7f/lost_window/lost-window.json"
+TIME = "2026-12-29T10:01:00.000Z"
+
+
+def make_withdrawal(name, status, reason=""):
+    place = {"type": "token", "name": name, "path": "auth/token/revoke", "labels": ["app"], "sources": ["nodes"]}
+    command = f"vault write auth/token/revoke-accessor accessor={name}"
+    return {**place, "time": TIME, "actor": "userpass-ada", "status": status, "reason": reason, "command": command}
+
+
+def make_group(kind, path, command="", path_count=1):
+    one = {"path": path, "count": 2, "last_at": TIME, "actors": ["userpass-ada"], "versions": [3], "command": command}
+    paths = [{**one, "notes": ["outcome unknown"]}]
+    return {"kind": kind, "count": 2, "path_count": path_count, "advice": kinds.ADVICE[kind], "paths": paths}
+
+
+def make_result(**fields):
+    source = {"name": "nodes", "type": "file", "entries": 9, "last_entry_at": TIME, "covered_minutes": 2}
+    sources = [{**source, "gap_count": 1, "not_covered": ["2026-12-29T10:02Z to 2026-12-29T10:03Z"]}]
+    known = {"has_entries": True, "sources": sources, "limits": ["NOT COVERED: 1 of 3 minutes"]}
+    return {"record": json.loads(RELEASED.read_text()) | known | fields}
+
+
+def check(result, *expected):
+    check_both(build_report(result), lost_window_page(result), *expected)
+
+
+def test_a_released_record_without_entries_is_bad():
+    record = json.loads(RELEASED.read_text())
+    check({"record": record}, "red", [*record["limits"], "WITHDRAWN ACCESS: unknown"])
+
+
+def test_a_review_has_its_warnings_and_commands():
+    rows = [make_withdrawal("a", "planned"), make_withdrawal("b", "open", "it is protected")]
+    delete = "vault delete 'sys/policies/acl/a <b>'"
+    changes = [make_group(kinds.KEY_ROTATED, "transit/keys/k"), make_group("policy deleted", "sys/x", delete, 300)]
+    result = make_result(withdrawals=rows, changes=changes, until=None)
+    result["record"]["withdrawal_counts"]["unresolved"] = 7
+    sentences = ["NOT COVERED", "STILL VALID", "vault_lost_window_until=end", "DOES NOT REPEAT", "Do not rotate"]
+    sentences += ["it is protected", "7 more are too many", "changes.jsonl has all 300", "10:02Z to"]
+    check(result, "red", sentences, [*(row["command"] for row in rows), delete])
+    assert list_lines(result)[0] == "WITHDRAWN ACCESS: 1 planned, 8 open"
+
+
+def test_a_repair_warns_of_the_crls_and_has_no_command_for_finished_work():
+    result = make_result(withdrawals=[make_withdrawal("a", "withdrawn again")]) | {"rebuilt_crls": ["pki/"]}
+    check(result, "yellow", ["The CRL numbers of pki/ may be lower", "Clear the CRL caches."])
+
+
+def test_the_page_has_every_open_withdrawal():
+    rows = [make_withdrawal(f"n{number}", "open") for number in range(300)]
+    assert rows[-1]["command"] in lost_window_page(make_result(withdrawals=rows))
