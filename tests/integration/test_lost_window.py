@@ -362,6 +362,7 @@ def test_the_repair_withdraws_access_and_changes_nothing_else(
         == len(incident.withdrawn) + 3
     )
     files = "".join(file.read_text() for file in (incident.directory / "repair").iterdir())
+    assert "WITHDRAWN AGAIN" in run.output
     assert "withdrawn again" in (incident.directory / "repair/lost-window.html").read_text()
     for secret in (VALUE, afternoon.reviewer.secret_id, *(one["client_token"] for one in afternoon.tokens.values())):
         assert secret not in files + run.output

@@ -19,7 +19,6 @@ from .scan import UNKNOWN_DEVICE
 
 _MAX_GAPS = 10
 _SCREEN_WITHDRAWALS = 50
-_STATUSES = {"planned": Level.NEUTRAL, "withdrawn again": Level.GOOD, "failed": Level.BAD, "open": Level.DOUBTFUL}
 _WITHDRAW = Fix(
     "To withdraw it, run this again with -e vault_lost_window_until=end. After an intrusion, replace end with a time "
     "before the intrusion."
@@ -73,7 +72,7 @@ def count_withdrawals(record: ReviewRecord) -> dict[str, int]:
     rows = record["withdrawals"]
     counts = Counter(row["status"] for row in rows if row["name"])
     counts["open"] += record["withdrawal_counts"]["unresolved"]
-    return {status: counts[status] for status in _STATUSES}
+    return {status: counts[status] for status in ("planned", "withdrawn again", "failed", "open")}
 
 
 def format_totals(record: ReviewRecord) -> str:
@@ -144,22 +143,16 @@ def _tabulate_sources(record: ReviewRecord) -> Table:
 def _describe_status(record: ReviewRecord, status: str, count: int) -> Section:
     rows = [_describe_withdrawal(one) for one in record["withdrawals"] if one["status"] == status]
     notices = [Notice(f"{count - len(rows)} more are too many for the record.")] if count > len(rows) else []
-    table = Table(("Status", "Object", "Withdrawn", "Reason", "Command"), rows, _SCREEN_WITHDRAWALS, len(rows))
+    table = Table(("Object", "Withdrawn", "Reason and command"), rows, _SCREEN_WITHDRAWALS, len(rows))
     return Section(f"Withdrawn access: {count} {status}", notices=notices, table=table)
 
 
 def _describe_withdrawal(one: Withdrawal) -> list[Cell]:
-    level = _STATUSES[one["status"]]
     name = one["name"] or f"at {one['path']}"
     labels = f" ({', '.join(one['labels'])})" if one["labels"] else ""
     sources = ", ".join(one["sources"]) or "the journal of another program"
-    return [
-        Verdict(one["status"], level),
-        f"{one['type']} {name}{labels}",
-        f"{one['time']} by {one['actor']}, in {sources}",
-        one["reason"],
-        Fix(command="" if level is Level.GOOD else one["command"]),
-    ]
+    fix = Fix() if one["status"] == "withdrawn again" else Fix(one["reason"], one["command"])
+    return [f"{one['type']} {name}{labels}", f"{one['time']} by {one['actor']}, in {sources}", fix]
 
 
 def _describe_kind(group: Mapping[str, Any]) -> Section:

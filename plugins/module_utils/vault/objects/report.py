@@ -22,7 +22,7 @@ def build_comparison(result: Mapping[str, Any]) -> Report:
     warnings = [*snapshot["warnings"], *result.get("limits", []), *list_omissions(counts)]
     rows = list(map(_describe_difference, result["differences"]))
     level = Level.DOUBTFUL if rows or warnings else Level.GOOD
-    table = Table(("Status in the live cluster", "Object", "Detail", "Restore"), rows, MAX_LINES, len(rows))
+    table = Table(("Status in the live cluster", "Object", "Restore", "Detail"), rows, MAX_LINES, len(rows))
     return Report(
         title=f"Comparison of {result['cluster']['name']} with a snapshot",
         headline=Verdict(format_totals(counts), Level.BAD if result["unrestorable"] else level),
@@ -36,7 +36,7 @@ def build_comparison(result: Mapping[str, Any]) -> Report:
 def _describe_difference(one: Mapping[str, Any]) -> list[Cell]:
     status = Verdict(one["status"], Level.NEUTRAL if one["status"] == NEWER else Level.DOUBTFUL)
     restore = one["action"] or "no restore"
-    return [status, one["path"], one["detail"], f"{restore}, MAY GRANT ACCESS" if one["grants_access"] else restore]
+    return [status, one["path"], f"{restore}, MAY GRANT ACCESS" if one["grants_access"] else restore, one["detail"]]
 
 
 def build_restore(result: Mapping[str, Any]) -> Report:
