@@ -30,6 +30,7 @@ class ActionModule(Action):
         """Run the task."""
         super().run(tmp, task_vars)
         args = to_plain(self.validate_argument_spec(argument_spec=SPEC)[1])
-        show(_BUILDERS[args["job"]](args["result"]))
+        built = _BUILDERS[args["job"]](args["result"])
+        show(built)
         Display().display(f"\n{args['footer']}")
-        return {"changed": False}
+        return {"changed": False, "headline": built.headline.text}

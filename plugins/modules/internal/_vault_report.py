@@ -46,3 +46,11 @@ EXAMPLES = r"""
     job: lost_window
     result: "{{ review }}"
 """
+
+RETURN = r"""
+headline:
+  description: Headline of the report.
+  returned: success
+  type: str
+  sample: "Objects: 1 restored."
+"""
