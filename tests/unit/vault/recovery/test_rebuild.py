@@ -34,8 +34,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapsho
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from lab.archives import write_archive
 from lab.pki import Authority
-from unit.vault.recovery.forms import screen
 from lab.recovery_settings import change_settings
+from unit.vault.recovery.forms import screen
 
 IP, OLD_URL = "198.51.100.1", "http://192.0.2.1:8200"
 CONFIG = """
