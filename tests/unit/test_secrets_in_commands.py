@@ -15,12 +15,12 @@ from ansible_collections.custodes.security_dr.plugins.action.internal import hid
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import find_inline_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.commands import format_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.install import mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.config import (
     describe_exposed_urls,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.commands import format_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof.escrow_migration import EscrowNode
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.failures import describe_proxy

@@ -34,9 +34,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook
     find_yaml_mistakes,
     list_unknown,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.commands import mask_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import merge, result_from_failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.commands import mask_command
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3_client import Bucket, make_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.failures import from_response

@@ -11,10 +11,10 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Optional
 
+from ..proc.procfs import MAX_BLOCKED, Proc
 from .findings import Scan, one_line
 from .limits.child import Child
 from .limits.stalls import run_watched
-from .proc.procfs import MAX_BLOCKED, Proc
 from .scanners import listeners, processes
 
 if TYPE_CHECKING:

@@ -13,10 +13,10 @@ from typing import NamedTuple, Optional
 
 from ..base.disk.files import read_own_json, write_json
 from ..base.errors import DetectionError, FileError
+from ..proc.procfs import Proc
 from .changes.baseline import Baseline
 from .changes.inventory import Reader
 from .changes.packages import RPM, Database
-from .proc.procfs import Proc
 from .scanners import hiding, privileges
 
 VERSION = 1

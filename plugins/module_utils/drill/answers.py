@@ -12,8 +12,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
 
-from ..detection.proc.sockets import parse_tcp
 from ..net import transport
+from ..proc.sockets import parse_tcp
 from . import vault_servers
 from .affected import Affected
 from .fault_commands import Run

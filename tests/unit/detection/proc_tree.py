@@ -10,7 +10,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.procfs import Proc
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
 
 _HEADER = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
 KERNEL_THREAD = 0x00200000

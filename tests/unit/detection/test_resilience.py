@@ -20,7 +20,6 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import detect, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import host_scan, job, programs, sweep
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.limits import stalls
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.procfs import Proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
     idle,
     persistence,
@@ -28,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import program
 from lab.processes import wait_for
 from unit.detection.proc_tree import Tree

@@ -16,10 +16,10 @@ from typing import Any, NamedTuple, Optional
 
 from ...base.disk.files import Name, explain, new_file
 from ...base.errors import BaselineDamaged, BaselineMissing, BaselineTooNew
+from ...base.host.budgets import Budget
 from ...base.times import format_utc, parse_timestamp
 from ...base.untrusted import load_json
 from ..findings import Finding
-from ..limits.budgets import Budget
 from ..rules import RULES
 from ..scanners import accounts
 from .inventory import Inventory, Reader

@@ -10,9 +10,9 @@ import os
 from collections.abc import Iterable
 from typing import Any, Optional
 
+from ...base.host.budgets import LimitExceededError
 from .. import shown
 from ..findings import Finding, create_finding
-from ..limits.budgets import LimitExceededError
 from ..rules import RULES
 from ..scanners import accounts
 from . import line_changes, statements

@@ -12,8 +12,8 @@ import re
 from collections.abc import Callable
 
 from ...base.hiding.secret_patterns import TOKEN
+from ...proc import commands
 from ..findings import one_line
-from ..proc import commands
 from .statements import Syntax
 
 HIDDEN = "…"

@@ -19,8 +19,8 @@ from contextlib import suppress
 from itertools import islice
 from typing import Any, NamedTuple, Optional, TypeVar
 
+from ...base.host.budgets import ENTRY_BYTES, Budget, LimitExceededError, TextBudget
 from ..findings import one_line
-from ..limits.budgets import ENTRY_BYTES, Budget, LimitExceededError, TextBudget
 from .hashing import hash_file, is_settled, read_capabilities, sign_status
 from .items import Item, make_item
 from .routes import OPEN_FLAGS, Resolver, Route, SkippedError, open_parent, read_as, read_regular_file

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any, Optional
 from ...base.disk.files import new_file
 from ...base.disk.paths import open_for_reading
 from ...base.errors import FileError
+from ...base.host.budgets import Budget
 from ...base.untrusted import DataError, load_json
-from ..limits.budgets import Budget
 from ..state import records
 from .inventory import Reader
 from .items import Item

@@ -12,7 +12,7 @@ import stat
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from ..limits.budgets import LimitExceededError, TextBudget
+from ...base.host.budgets import LimitExceededError, TextBudget
 from .hashing import CHUNK_BYTES
 
 MAX_SYMLINKS = 40

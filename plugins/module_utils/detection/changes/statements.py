@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator
 from enum import Enum, auto
 from typing import NamedTuple, Optional
 
-from ..proc import commands
+from ...proc import commands
 
 MAX_BYTES = 256 * 2**10
 MAX_LINES = 5000

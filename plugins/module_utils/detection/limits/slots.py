@@ -8,9 +8,9 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 
+from ...base.host.budgets import Budget
 from ..findings import Finding, create_finding
 from ..rules import SEVERITIES
-from .budgets import Budget
 
 MAX_OPEN_FINDINGS = 500
 """Maximum recorded findings about root per severity, so that many minor findings cannot displace a critical one."""

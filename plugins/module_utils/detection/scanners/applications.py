@@ -14,7 +14,7 @@ import re
 from contextlib import suppress
 from functools import lru_cache
 
-from ..proc.procfs import Proc
+from ...proc.procfs import Proc
 from .signs import get_kind, get_name
 
 MAX_COMMAND_BYTES = 256 * 1024

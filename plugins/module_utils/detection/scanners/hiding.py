@@ -11,8 +11,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Optional
 
+from ...proc.procfs import Proc
 from ..findings import Finding, create_finding
-from ..proc.procfs import Proc
 from .locations import SYSTEM_DIRECTORIES
 from .signs import Process
 

@@ -17,12 +17,12 @@ from typing import Any, NamedTuple, Optional, Union
 
 from ...base.errors import ConfigError
 from ...base.settings import Kind, read
+from ...proc.network import Owners
+from ...proc.procfs import Proc
+from ...proc.sockets import Socket, format_address, format_endpoint
 from .. import allowlist, shown
 from ..findings import Finding, Scan, create_finding, one_line
 from ..limits.slots import Quota
-from ..proc.network import Owners
-from ..proc.procfs import Proc
-from ..proc.sockets import Socket, format_address, format_endpoint
 from . import applications
 from .known_listeners import KNOWN_LISTENERS
 from .origins import Origin, OriginFinder

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Optional
 
-from ..proc.procfs import Proc
+from ...proc.procfs import Proc
 from .signs import DELETED, Process, Sign, get_kind, get_program, is_loader
 
 # fmt: off

@@ -14,7 +14,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Optional
 
-from ..proc import commands
+from ...proc import commands
 
 # fmt: off
 NAMES = (

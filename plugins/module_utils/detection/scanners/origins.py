@@ -12,7 +12,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import NamedTuple, Optional
 
-from ..proc.procfs import Proc
+from ...proc.procfs import Proc
 from .interpreters import find_script_argument
 from .locations import TEMPORARY_DIRECTORIES
 from .signs import DELETED, get_kind

@@ -18,15 +18,15 @@ from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
 from ...base.errors import ConfigError
+from ...base.host.budgets import UNKNOWN_UID
 from ...base.settings import Kind, read
+from ...proc import commands
+from ...proc.network import Owners
+from ...proc.procfs import Proc
+from ...proc.sockets import Socket, format_endpoint, is_loopback, is_private
 from .. import allowlist
 from ..findings import Finding, Scan, create_finding, one_line
-from ..limits.budgets import UNKNOWN_UID
 from ..limits.slots import Quota
-from ..proc import commands
-from ..proc.network import Owners
-from ..proc.procfs import Proc
-from ..proc.sockets import Socket, format_endpoint, is_loopback, is_private
 from ..rules import RULES, SEVERITIES
 from . import hiding, miners, shells
 from .idle import IdleProcesses, read_cpu_time

@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Sequence
 
-from ..proc.sockets import Socket
+from ...proc.sockets import Socket
 
 DETAIL = "\t"
 """Separates the identity of a listener from its detail in a record of the baseline. No identity has this character."""

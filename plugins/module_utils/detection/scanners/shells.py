@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 
-from ..proc.procfs import Proc
+from ...proc.procfs import Proc
 from .applications import ServerFinder
 from .signs import Process, Sign, get_kind
 

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import budgets
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes.hashing import CHUNK_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes.inventory import (
@@ -25,7 +26,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.cha
     merge,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes.items import Item
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.limits import budgets
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.detection.tree import Tree

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any, Optional
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import budgets
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import baseline, inventory
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.limits import budgets
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import persistence, schedules
 from unit.detection.tree import Tree
 

@@ -21,8 +21,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fin
     create_finding,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.limits import child, slots
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc import network, procfs
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.sockets import parse_tcp
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
     listeners,
@@ -31,6 +29,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.scan_state import ScanState
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.spool import Spool
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc import network, procfs
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.sockets import parse_tcp
 from unit.detection.excerpts import extract_lines
 from unit.detection.proc_tree import Tree
 

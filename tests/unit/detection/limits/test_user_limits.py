@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import budgets
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import baseline, inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, Scan
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.limits import budgets, child, slots
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc import commands, sockets
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.limits import child, slots
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import (
     persistence,
     privileges,
@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.scan_state import ScanState
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc import commands, sockets
 from unit.detection.excerpts import extract_lines
 from unit.detection.tree import Tree
 

@@ -14,14 +14,14 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, Scan
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.network import Network, Owners
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.procfs import Proc
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.sockets import Socket
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import listeners
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.listeners import (
     Options,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.signs import get_kind
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.network import Network, Owners
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.sockets import Socket
 from unit.detection.proc_tree import ID, Tree
 
 TODAY = "2026-07-01"

@@ -16,9 +16,9 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import allowlist
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.procfs import Proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import listeners, processes
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
 from unit.detection.proc_tree import ID, Tree
 
 RULE = "process.reverse_shell"

@@ -20,9 +20,9 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import allowlist
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, Scan
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.proc.procfs import Proc
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import processes
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.processes import Options
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
 from lab.processes import wait_for
 from unit.detection.proc_tree import ID, KERNEL_THREAD, Tree
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import NamedTuple, Union
 
-from ..limits.budgets import Budget
+from ..base.host.budgets import Budget
 from .sockets import Socket, parse_packet, parse_tcp, parse_udp
 
 MAX_USER_SOCKETS = 20_000

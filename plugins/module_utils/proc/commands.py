@@ -96,14 +96,14 @@ def mask_command(line: str) -> str:
 
 def mask_private_keys(text: str) -> str:
     """Replace each Base64 line of a private key in PEM format with ``***``."""
-    from ...base.hiding.secret_patterns import PRIVATE_KEY_BODY  # noqa: PLC0415 - most runs show no command
+    from ..base.hiding.secret_patterns import PRIVATE_KEY_BODY  # noqa: PLC0415 - most runs show no command
 
     return re.sub(PRIVATE_KEY_BODY, lambda body: re.sub(r"\S+", MASK, body[0]), text)
 
 
 def _find_known_secrets(texts: list[str]) -> list[str]:
     """Return the secrets that modules also hide, such as key shares and password options, with the longest first."""
-    from ...base.hiding.redaction import MIN_SECRET_LENGTH, find_secrets  # noqa: PLC0415 - most runs show no command
+    from ..base.hiding.redaction import MIN_SECRET_LENGTH, find_secrets  # noqa: PLC0415 - most runs show no command
 
     # For `find_secrets`, the whole text is a secret if it has the marker of a private key. That would erase evidence.
     found = {secret for text in {*texts} for secret in find_secrets(("command",), text.replace("KEY-----", "KEY "))}

@@ -13,7 +13,7 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
-from ..limits.budgets import UNKNOWN_UID
+from ..base.host.budgets import UNKNOWN_UID
 
 _LISTEN = re.compile(rb":0000 0A ")
 _UNCONNECTED = re.compile(rb":0000 07 ")

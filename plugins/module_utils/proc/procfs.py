@@ -17,7 +17,7 @@ from contextlib import suppress
 from itertools import islice
 from typing import Any
 
-from ...base.times import format_utc
+from ..base.times import format_utc
 from . import commands
 from .network import Network, read_chunks
 
