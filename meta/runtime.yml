@@ -3,7 +3,6 @@ requires_ansible: ">=2.16.0"
 action_groups:
   # A module_defaults block for group/custodes.security_dr.vault gives all of these their connection options.
   vault:
-    - _ca_forecast
     - _vault_mounts_info
     - _vault_standby_votes
     - ca_issue_probe
@@ -44,10 +43,6 @@ plugin_routing:
   modules:
     # Without an action, ansible-core 2.16 looks for one by the text before the first underscore, and warns about the empty name.
     internal._monitoring_plan:
-      action_plugin: ansible.builtin.normal
-    internal._ca_client_check:
-      action_plugin: ansible.builtin.normal
-    internal._ca_forecast:
       action_plugin: ansible.builtin.normal
     internal._vault_agent_host:
       action_plugin: ansible.builtin.normal
@@ -96,10 +91,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._alert_acceptance
     _bundled:
       redirect: custodes.security_dr.internal._bundled
-    _ca_client_check:
-      redirect: custodes.security_dr.internal._ca_client_check
-    _ca_forecast:
-      redirect: custodes.security_dr.internal._ca_forecast
+    _ca_rotation:
+      redirect: custodes.security_dr.internal._ca_rotation
     _check_selection:
       redirect: custodes.security_dr.internal._check_selection
     _drill_backups:
@@ -306,7 +299,13 @@ plugin_routing:
       redirect: custodes.security_dr.internal.vault_step_down
     vault_token_revoke:
       redirect: custodes.security_dr.internal.vault_token_revoke
+  callback:
+    # The public name of the kit's callback, for the playbooks that run outside of a kit.
+    brief:
+      redirect: custodes.security_dr._message_last
   action:
+    _ca_rotation:
+      redirect: custodes.security_dr.internal._ca_rotation
     _bundled:
       redirect: custodes.security_dr.internal._bundled
     _check_selection:

@@ -7,9 +7,12 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shlex
-from collections.abc import Iterable, Mapping
+import socket
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +21,12 @@ from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.ssh import Ssh
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.ssh import (
+    Address,
+    ForwardingError,
+    Ssh,
+    SshError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import SSH_VARIABLES
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import NO_DETOUR, Route
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
@@ -56,6 +64,29 @@ def allow_ssh(
             if _get_plugin(host) != "local":
                 gateways.append(_read_gateway(name, host, is_inside=to_any_address))
     Route.detour = SshDetour(gateways, Path(constants.DEFAULT_LOCAL_TMP)) if gateways else NO_DETOUR
+
+
+def route_to_listener(host: Mapping[str, Any], address: Address, timeout: float) -> Callable[[], socket.socket]:
+    """Return a function that connects to a listener of a host, and to no other machine. It raises OSError.
+
+    `address` is the one that the host itself uses.
+    """
+    if _get_plugin(host) == "local":
+        return partial(socket.create_connection, address, timeout)
+    options = _read_options(host)[0]
+    ssh = _build_ssh(options) if _get_plugin(host) in _SSH_PLUGINS else None
+
+    def connect() -> socket.socket:
+        # Only a host that the controller reaches by itself can be tried without SSH.
+        has_jump_host = ssh and re.search(r"(?i)proxy|(^| )-[JF]", " ".join(ssh.options))
+        try:
+            return ssh.connect(address) if ssh else socket.create_connection((options["host"], address[1]), timeout)
+        except SshError as error:
+            if has_jump_host or not isinstance(error, ForwardingError):
+                raise OSError(str(error)) from error
+        return socket.create_connection((options["host"], address[1]), timeout)
+
+    return connect
 
 
 def read_outside_options(host: Mapping[str, Any]) -> dict[str, Any]:

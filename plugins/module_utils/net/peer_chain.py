@@ -49,7 +49,7 @@ class ChainReader:
         import ssl  # noqa: PLC0415 - a scan without TLS does not need it
 
         if not HAS_VERIFIED_CHAIN:
-            served = _parse_message(self._message, is_tls13=sock.version() == "TLSv1.3")
+            served = split_certificates(self._message, is_tls13=sock.version() == "TLSv1.3")
             trusted = sock.context.get_ca_certs(binary_form=True)
             return PeerChain(served or [sock.getpeercert(binary_form=True)], trusted)
         if hasattr(sock, "get_verified_chain"):
@@ -58,7 +58,7 @@ class ChainReader:
         return PeerChain([ssl.PEM_cert_to_DER_cert(one.public_bytes()) for one in path])
 
 
-def _parse_message(message: bytes, *, is_tls13: bool) -> list[bytes]:
+def split_certificates(message: bytes, *, is_tls13: bool) -> list[bytes]:
     """Split a Certificate message that OpenSSL has accepted. Sources: RFC 5246, 7.4.2, and RFC 8446, 4.4.2."""
     certificates = []
     # The list follows the type and two lengths. TLS 1.3 adds an empty request context.

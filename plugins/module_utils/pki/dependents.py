@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from datetime import datetime, timezone
 from typing import NamedTuple
 
@@ -19,7 +19,9 @@ from .certificates import is_signed_by, parse_certificate
 _TIME_LIMIT = 600.0
 
 
-class _Issuer(NamedTuple):
+class ListedIssuer(NamedTuple):
+    """An issuer as anybody can read it. `mount` includes the namespace, and `chain` begins with the certificate."""
+
     mount: str
     id: str
     name: str
@@ -38,9 +40,15 @@ def find_below(roots: Iterable[str], certificates: Iterable[str]) -> set[str]:
 
 
 class Dependents:
-    """The search for the dependents of a root in `mount`. `warn` receives the gaps that do not stop a retirement."""
+    """The search for the dependents of a root in `mount`. `warn` receives the gaps that do not stop a retirement.
 
-    def __init__(self, client: VaultClient, mount: str, warn: Callable[[str], None]) -> None:
+    `ignored` has the IDs of the issuers that the caller stops itself.
+    """
+
+    def __init__(
+        self, client: VaultClient, mount: str, warn: Callable[[str], None], ignored: Container[str] = ()
+    ) -> None:
+        self._ignored = ignored
         self._survey = Survey(client, _TIME_LIMIT)
         namespace = (client.connection.namespace or "").strip("/")
         self._namespace = "" if namespace in ("", "root") else f"{namespace}/"
@@ -50,20 +58,23 @@ class Dependents:
     def require_none(self, name: str, root: str, successor: str) -> None:
         """Raise CaError if an issuer needs the root. `successor` is the new root, or empty if it does not exist yet."""
         try:
-            issuers = [issuer for mount in self._list_mounts() for issuer in self._read_issuers(mount)]
-            dependents = self._select(issuers, root, successor)
+            selected = self._select(self.list_issuers(), root, successor)
         except (VaultError, DataError) as error:
             raise CaError(
                 f"Issuer {name} was not revoked, because the search for its intermediates failed: {error} "
                 "The search reads sys/mounts in each namespace, and the issuers of each PKI mount."
             ) from error
-        if dependents:
+        if dependents := [issuer for issuer in selected if issuer.id not in self._ignored]:
             paths = [f"{issuer.mount}issuer/{issuer.name}" for issuer in dependents]
             raise CaError(
                 f"Issuer {name} was not revoked, because these issuers still depend on it: {', '.join(paths)}. "
                 "Replace each with an intermediate below the new root, and reissue its certificates. Then stop it from "
                 f"issuing, for example: vault patch {paths[0]} usage=read-only,crl-signing,ocsp-signing"
             )
+
+    def list_issuers(self) -> list[ListedIssuer]:
+        """Return the issuers of all PKI mounts that the token sees. Raises VaultError, DataError and CaError."""
+        return [issuer for mount in self._list_mounts() for issuer in self._read_issuers(mount)]
 
     def _list_mounts(self) -> list[str]:
         found = find_mounts(self._survey)
@@ -78,7 +89,7 @@ class Dependents:
             self._warn(f"The search for intermediates is incomplete in and below the namespace /{namespace}: {error}")
         return list(dict.fromkeys([*paths, self._mount]))
 
-    def _read_issuers(self, mount: str) -> list[_Issuer]:
+    def _read_issuers(self, mount: str) -> list[ListedIssuer]:
         issuers = []
         # These two paths need no permission.
         for key in self._survey.keys(f"{mount}issuers"):
@@ -86,10 +97,10 @@ class Dependents:
             check_types(data, {"certificate": str, "ca_chain": [str], "issuer_name": str})
             pem, chain = data.get("certificate") or "", data.get("ca_chain") or []
             parse_certificate(pem, f"{mount}issuer/{key}")
-            issuers.append(_Issuer(mount, key, data.get("issuer_name") or key, pem, [pem, *chain]))
+            issuers.append(ListedIssuer(mount, key, data.get("issuer_name") or key, pem, [pem, *chain]))
         return issuers
 
-    def _select(self, issuers: list[_Issuer], root: str, successor: str) -> list[_Issuer]:
+    def _select(self, issuers: list[ListedIssuer], root: str, successor: str) -> list[ListedIssuer]:
         known = {pem for issuer in issuers for pem in issuer.chain}
         traced = find_below((pem for pem in known if is_signed_by(pem, pem)), known)
         for issuer in issuers:
@@ -108,7 +119,7 @@ class Dependents:
                 dependents.append(issuer)
         return dependents
 
-    def _may_issue(self, issuer: _Issuer) -> bool:
+    def _may_issue(self, issuer: ListedIssuer) -> bool:
         if parse_certificate(issuer.certificate, issuer.mount).not_valid_after_utc < datetime.now(timezone.utc):
             return False
         try:

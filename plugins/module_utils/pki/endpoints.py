@@ -117,7 +117,7 @@ def fetch_peer_chain(
             # A TLS 1.2 server sends its certificate before it rejects a client without a client certificate, so the
             # chain is still usable. If the local OpenSSL ended the handshake (for example, because of weak
             # parameters), clients would fail too, so raise the error.
-            if not (is_ended_by_server(error) and _has_proven_key(connection)):
+            if not (_is_ended_by_server(error) and _has_proven_key(connection)):
                 raise
             handshake_error = error
         chain = [certificate.to_cryptography() for certificate in connection.get_peer_cert_chain() or ()]
@@ -135,10 +135,10 @@ def shake_hands(connection: SSL.Connection, sock: socket.socket, endpoint: Endpo
     connection.set_connect_state()
     sock.setblocking(False)
     with disconnect_after(sock, deadline):
-        _handshake(connection, sock, deadline)
+        call_in_time(connection.do_handshake, sock, deadline)
 
 
-def describe_failure(endpoint: Endpoint, timeout: float, error: Exception) -> str:
+def _describe_failure(endpoint: Endpoint, timeout: float, error: Exception) -> str:
     """Return a sentence for an error of the connection or of `shake_hands`."""
     if isinstance(error, TimeoutError):
         return f"{endpoint.name} did not respond within {timeout:g} s."
@@ -204,9 +204,9 @@ def _try_fetch(
         # connection, but so does a server that is busy.
         if endpoint.key_type and retries and "alert" not in _error_text(error).lower():
             return _try_fetch(endpoint, timeout, fetch_chain, retries - 1)
-        return [], "" if endpoint.key_type else describe_failure(endpoint, timeout, error)
+        return [], "" if endpoint.key_type else _describe_failure(endpoint, timeout, error)
     except (OSError, UnicodeError) as error:
-        return [], describe_failure(endpoint, timeout, error)
+        return [], _describe_failure(endpoint, timeout, error)
     except (ValueError, x509.InvalidVersion) as error:
         return [], f"A certificate cannot be parsed: {type(error).__name__}: {error}."
 
@@ -238,12 +238,11 @@ def _is_address(host: str) -> bool:
     return True
 
 
-def _handshake(connection: SSL.Connection, sock: socket.socket, deadline: float) -> None:
-    """Complete the handshake before the deadline, as pyOpenSSL has no timeout. Raises TimeoutError and SSL.Error."""
+def call_in_time(operation: Callable[[], Any], sock: socket.socket, deadline: float) -> Any:
+    """Complete an operation before the deadline, as pyOpenSSL has no timeout. Raises TimeoutError and SSL.Error."""
     while True:
         try:
-            connection.do_handshake()
-            return
+            return operation()
         except SSL.WantReadError:
             event = select.POLLIN
         except SSL.WantWriteError:
@@ -255,7 +254,7 @@ def _handshake(connection: SSL.Connection, sock: socket.socket, deadline: float)
             raise TimeoutError
 
 
-def is_ended_by_server(error: Exception) -> bool:
+def _is_ended_by_server(error: Exception) -> bool:
     """Return whether the server ended the handshake, with an alert or by closing the connection."""
     text = _error_text(error).lower()
     return isinstance(error, SSL.SysCallError) or "alert" in text or "eof" in text

@@ -64,6 +64,11 @@ def _list_names(constraints: x509.NameConstraints) -> Iterator[tuple[str, Any]]:
             yield f"{side}_{_NAME_TYPES.get(kind, kind)}", name.value
 
 
+def to_parameters(limits: Limits) -> dict[str, Any]:
+    """Return the limits for the body of a request to Vault."""
+    return {key: limit if isinstance(limit, int) else [str(value) for value in limit] for key, limit in limits.items()}
+
+
 def format_limits(limits: Limits) -> str:
     """Return the limits for a message."""
     texts = {key: limit if isinstance(limit, int) else ",".join(map(str, limit)) for key, limit in limits.items()}

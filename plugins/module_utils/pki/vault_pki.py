@@ -22,7 +22,7 @@ from ..base.untrusted import DataError, check_types
 from ..vault_api.listing import list_entries
 from .authority import NewRoot
 from .certificates import describe_issuer, describe_missing, is_signed_by, parse_certificate, total_lifetime
-from .limits import Limits, format_limits, read_limits, require_limits
+from .limits import Limits, format_limits, read_limits, require_limits, to_parameters
 
 ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 """Key types of a root and their sizes in bits, chosen for a lifetime of years."""
@@ -67,6 +67,11 @@ class Issuer:
     revoked: bool
     usage: tuple[str, ...]
     settings: tuple[tuple[str, str], ...] = ()
+
+    @property
+    def can_issue(self) -> bool:
+        """Whether Vault signs certificates with this issuer."""
+        return bool(self.key_id) and not self.revoked and _ISSUING in self.usage
 
     def is_renewed(self, issuers: Iterable[Issuer]) -> bool:
         """Return whether this is a root, and another root with the same key and subject issues certificates."""
@@ -234,10 +239,14 @@ class VaultPki:
                 f"vault secrets tune -max-lease-ttl={format_duration(root.ttl, 'vault')} {self.mount}"
             )
 
-    def _generate_root(self, root: NewRoot, limits: Limits) -> Issuer:
+    def keep_default(self) -> None:
+        """Stop the mount from making its next new issuer the default."""
         config = self._call("GET", "config/issuers")
         if config.get("default") and config.get("default_follows_latest_issuer"):
             self._call("POST", "config/issuers", _build_default_config(config["default"]))
+
+    def _generate_root(self, root: NewRoot, limits: Limits) -> Issuer:
+        self.keep_default()
         body: dict[str, Any] = {"issuer_name": root.name, "key_name": root.name, "common_name": root.common_name}
         body.update(
             {
@@ -246,8 +255,7 @@ class VaultPki:
                 "key_bits": ROOT_KEY_BITS[root.key_type],
             }
         )
-        for key, limit in limits.items():
-            body[key] = limit if isinstance(limit, int) else [str(value) for value in limit]
+        body.update(to_parameters(limits))
         if limits:
             # Vault would make the common name an alternative name, which the name constraints may not permit.
             body["exclude_cn_from_sans"] = True
@@ -261,7 +269,7 @@ class VaultPki:
             CaError: the issuer cannot sign or has an invalid certificate, or Vault did not store it.
         """
         issuer = self.issuer(reference)
-        if not issuer.key_id or issuer.revoked or _ISSUING not in issuer.usage:
+        if not issuer.can_issue:
             problem = f"lacks the usage {_ISSUING}" if issuer.key_id else "has no key in this mount"
             problem = "is revoked" if issuer.revoked else problem
             raise CaError(
@@ -305,10 +313,7 @@ class VaultPki:
         if dry_run:
             return True
         if issuer.is_renewed(issuers):
-            # POST would reset all other settings of the issuer.
-            body = {"usage": [usage for usage in issuer.usage if usage != _ISSUING]}
-            headers = {"Content-Type": "application/merge-patch+json"}
-            self._request("PATCH", f"{self.mount}/issuer/{issuer.id}", json=body, headers=headers)
+            self.stop_issuing(issuer)
         else:
             self._call("POST", f"issuer/{issuer.id}/revoke", {})
         if not self.issuer(issuer.id).is_retired(issuers):
@@ -317,6 +322,15 @@ class VaultPki:
                 f"Check the issuer: vault read {self.mount}/issuer/{issuer.id}"
             )
         return True
+
+    def stop_issuing(self, issuer: Issuer) -> None:
+        """Take the right to issue from an issuer. It still signs its CRL."""
+        self.patch(f"issuer/{issuer.id}", usage=[usage for usage in issuer.usage if usage != _ISSUING])
+
+    def patch(self, path: str, **body: Any) -> None:
+        """Change some settings of an issuer or a role. POST would reset the others."""
+        headers = {"Content-Type": "application/merge-patch+json"}
+        self._request("PATCH", f"{self.mount}/{path}", json=body, headers=headers)
 
     def require_unused(self, issuer: Issuer, issuers: list[Issuer], successor: str) -> None:
         """Raise CaError if a role or an intermediate needs the issuer. `successor` is the new root in PEM, or empty."""
@@ -370,8 +384,11 @@ class VaultPki:
                 ]
             )
         references = {reference for entry in affected for reference in (entry.id, entry.name) if reference}
-        names = self._list("roles")
-        return [name for name in names if self.read_role(name).get("issuer_ref") in references]
+        return [name for name, role in self.read_roles().items() if role.get("issuer_ref") in references]
+
+    def read_roles(self) -> dict[str, Mapping[str, Any]]:
+        """Return all roles by their names."""
+        return {name: self.read_role(name) for name in self._list("roles")}
 
     def read_role(self, name: str) -> Mapping[str, Any]:
         """Return a role, or an empty mapping if it does not exist."""

@@ -61,6 +61,18 @@ def parse_container(cgroup: str, hierarchy: str = "/sys/fs/cgroup") -> str:
     return ""
 
 
+def parse_unit(cgroup: str, init: str) -> str:
+    """Return the system service in a result of `Proc.read_cgroup`, or "". `init` is the result for process 1.
+
+    Only root can name the groups down to that of the service.
+    """
+    # If this host is a container, the groups of its units may be below the group of the container.
+    top = init.removesuffix("/init.scope") if init.endswith("/init.scope") else ""
+    match = re.match(rf"{re.escape(top)}(?:/[^/]+\.slice)*/_?([^/]+\.service)(?:/|\Z)", cgroup)
+    # Users can run anything below their own service manager.
+    return match[1] if match and not match[1].startswith("user@") else ""
+
+
 def _is_delegated(hierarchy: str, parent: str) -> bool:
     for mount in ("", "/unified", "/systemd"):
         with suppress(OSError):
@@ -324,6 +336,15 @@ class Proc:
     def read_uid(self, pid: str) -> int:
         """Return the effective user ID."""
         return int(self._read_status(pid)[b"Uid"].split()[1])
+
+    def read_cgroup(self, pid: str) -> str:
+        """Return the path of a process in the hierarchy that systemd manages, or "". Source: cgroups(7)."""
+        try:
+            text = os.fsdecode(self.read(f"{pid}/cgroup"))
+        except OSError:
+            return ""
+        match = re.search(r"(?m)^\d+:name=systemd:(.*)", text) or re.search(r"(?m)^0::(.*)", text)
+        return match[1] if match else ""
 
     def find_container(self, pid: str) -> str:
         """Return a process's container, such as "docker 0123456789ab", or "" for the host and the scan's container."""

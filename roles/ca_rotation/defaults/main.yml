@@ -2,7 +2,7 @@
 # Set this to vault_pki if Vault creates the new root, or to files if you create the root and provide it as a PEM file.
 ca_rotation_provider: vault_pki
 
-# Connection and login options of the Vault modules.
+# Connection and login options of the Vault modules. By default, those of the kit or of the environment.
 ca_rotation_vault: {}
 ca_rotation_mount: pki
 
@@ -13,7 +13,7 @@ ca_rotation_common_name: ""
 ca_rotation_ttl: 87600h
 ca_rotation_key_type: rsa
 
-# PEM files on the controller that contain the roots. The files provider needs them. A recovery reads the limits of the old root.
+# PEM files on the controller that contain the roots. The files provider needs them. A recovery reads the lost root from the first.
 ca_rotation_old_file: ""
 ca_rotation_new_file: ""
 
@@ -22,7 +22,13 @@ ca_rotation_hosts: all
 ca_rotation_bundle: ""
 ca_rotation_trust_role: custodes.security_dr.trust_store
 
-# All servers that use a certificate from this CA.
+# The search of each host, and the decisions about the users that it finds. The plan prints these settings.
+ca_rotation_directories: [/etc, /usr/local/etc, /usr/local/share/ca-certificates, /usr/share/ca-certificates, /opt, /srv]
+ca_rotation_files: []
+ca_rotation_replace_intermediates: false
+ca_rotation_leave_out: []
+
+# Servers with a certificate from this CA that the search does not find.
 ca_rotation_endpoints: []
 ca_rotation_wait: 60
 
@@ -47,6 +53,7 @@ ca_rotation_reload_pods_tasks: ""
 
 # To retire the old root, set this option to its name. Do so only when no certificate from that root is in use.
 ca_rotation_retire: ""
+ca_rotation_retire_without: []
 
 # Directory on the controller that stores the roots, copies of the hosts' trust stores, and the reissuance state. It contains no
 # secrets. Keep the directory until the rotation is complete.

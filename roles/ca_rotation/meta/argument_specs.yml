@@ -3,14 +3,14 @@ argument_specs:
   main:
     short_description: (Internal) Rotate the root of a certificate authority, or recover from its loss
     description:
-      - This entry point always fails. Use the playbooks, which run the role's steps in order. All other entry points
-        have the same options.
+      - This entry point always fails. Use the playbooks, which run the role's steps in order. The entry point
+        C(preflight) has their options.
     options: {}
   preflight:
     short_description: Check the options of a rotation
     description:
-      - The first step of C(playbooks/rotate_root_ca.yml).
-    options: &options
+      - The first step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    options:
       ca_rotation_provider:
         description: >-
           With V(vault_pki), Vault creates, activates and retires the root. With V(files), you create and activate the root of another CA
@@ -19,17 +19,17 @@ argument_specs:
         choices: [vault_pki, files]
         default: vault_pki
       ca_rotation_vault:
-        description: Vault connection and login options, as accepted by M(custodes.security_dr.ca_issuer). Encrypt them with
-          Ansible Vault.
+        description: Vault connection and login options, as accepted by M(custodes.security_dr.ca_issuer). By default,
+          those of the recovery kit that the run is inside of, or else E(VAULT_ADDR), E(VAULT_CACERT) and E(VAULT_TOKEN).
         type: dict
         default: {}
       ca_rotation_mount:
-        description: Mount path of Vault's PKI secrets engine.
+        description: Mount path of the roots in Vault. If C(pki) has no root, the default is the only mount that has one.
         type: str
         default: pki
       ca_rotation_old:
         description: Name of the old root. In Vault, this is the name or ID of the issuer. The trust stores use
-          the same name for the root.
+          the same name for the root. With Vault, the default is the root that signs.
         type: str
         default: ""
       ca_rotation_new:
@@ -50,7 +50,7 @@ argument_specs:
         choices: [rsa, ec]
         default: rsa
       ca_rotation_old_file:
-        description: PEM file of the old root on the controller, for the provider V(files). In any recovery, the lost root whose limits to require.
+        description: PEM file of the old root on the controller, for the provider V(files). In any recovery, the lost root.
         type: str
         default: ""
       ca_rotation_new_file:
@@ -74,10 +74,34 @@ argument_specs:
         default: custodes.security_dr.trust_store
       ca_rotation_endpoints:
         description: >-
-          All servers with a certificate from this CA, like C(endpoints) of M(custodes.security_dr.tls_endpoint_info). The controller
-          connects to them.
+          Servers with a certificate from this CA that the search of the hosts does not find, like C(endpoints) of
+          M(custodes.security_dr.tls_endpoint_info). The controller connects to them.
         type: list
         elements: dict
+        default: []
+      ca_rotation_directories:
+        description: Directories that the search reads on each host, besides the files that running services name.
+        type: list
+        elements: str
+        default: [/etc, /usr/local/etc, /usr/local/share/ca-certificates, /usr/share/ca-certificates, /opt, /srv]
+      ca_rotation_files:
+        description:
+          - Files that follow the rotation, as C(PATH) or C(HOST:PATH), with wildcards. The plan prints this setting.
+          - The run adds the successor of each old CA or CRL in a file, keeps its other content, and reloads the services that name it.
+            The retirement removes the old ones.
+        type: list
+        elements: str
+        default: []
+      ca_rotation_replace_intermediates:
+        description: Whether the run replaces the intermediates in Vault with new ones, which have new keys, and lets their roles follow.
+        type: bool
+        default: false
+      ca_rotation_leave_out:
+        description: >-
+          Users of the old root that you handle yourself, with wildcards: C(HOST:PATH), C(HOST:PORT), C(issuer:MOUNT/NAME), C(role:MOUNT/NAME) or
+          C(certificate:NAME). Without C(HOST:), an entry applies to all hosts. Such a port is not contacted.
+        type: list
+        elements: str
         default: []
       ca_rotation_wait:
         description:
@@ -86,7 +110,9 @@ argument_specs:
         type: raw
         default: 60
       ca_rotation_probes:
-        description: Test certificates that must verify with the new root alone, before any certificate is reissued.
+        description: >-
+          Test certificates that must verify with the new root alone, before any certificate is reissued. With Vault, the run also tests
+          one role of each issuer, unless both C(ca_rotation_old) and C(ca_rotation_endpoints) are set.
         type: list
         elements: dict
         default: []
@@ -164,64 +190,13 @@ argument_specs:
         description: Name of the old root, which confirms its retirement. If empty, it stays trusted.
         type: str
         default: ""
+      ca_rotation_retire_without:
+        description: Certificates of the old root that may become invalid with its retirement, in the form of C(ca_rotation_leave_out).
+        type: list
+        elements: str
+        default: []
       ca_rotation_directory:
         description: >-
           Directory on the controller for the roots, copies of the hosts' trust stores, and the reissuance state. Keep
           it until the rotation is complete.
         type: path
-  recover:
-    short_description: Read the root of a rebuilt certificate authority
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  prepare:
-    short_description: Create the new root
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  publish:
-    short_description: Add the roots to the ConfigMaps in Kubernetes
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  find_bundle:
-    short_description: Find the bundle of a host's system trust store
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  trust:
-    short_description: Add a root to the trust store of a host
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  verify_trust:
-    short_description: Verify that a host trusts a root
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  require_trust:
-    short_description: Fail unless every host trusts the new root
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  activate:
-    short_description: Issue certificates from the new root
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  probe:
-    short_description: Verify that the certificate authority signs with the new root
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  reissue:
-    short_description: Reissue the certificates of a host
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  cert_manager:
-    short_description: Reissue cert-manager certificates
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  scan_endpoints:
-    short_description: Verify that no client rejects a server
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  retire:
-    short_description: Retire the old root
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options
-  remove_root:
-    short_description: Remove the old root from a host
-    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
-    options: *options

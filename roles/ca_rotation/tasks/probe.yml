@@ -3,7 +3,7 @@
 - name: Verify a test certificate from each Vault role with the new root alone
   custodes.security_dr.ca_issue_probe:
     provider: vault_pki
-    pki_mount: "{{ item.mount | default(ca_rotation_mount, true) }}"
+    pki_mount: "{{ item.mount | default(__ca_rotation_state.settings.mount, true) }}"
     role: "{{ item.role }}"
     name: "{{ item.name }}"
     ttl: 5m

@@ -13,6 +13,8 @@ host_detection_accept_package_changes: true
 host_detection_allow: []
 # Servers and certificates that this host checks: log_store, vault, prometheus, alertmanager, certificates.
 host_detection_infrastructure: {}
+# More certificates to check. rotate_root_ca --check writes an inventory with the listeners of each host.
+host_detection_endpoints: []
 # Webhooks that receive critical findings, and the other findings while the log store is not ready:
 # {destinations: [{name: …, type: slack, url_credential: …}]}
 host_detection_delivery: {}

@@ -28,6 +28,13 @@ argument_specs:
           C(alertmanager), C(certificates) and C(timeout) (in seconds).
         type: dict
         default: {}
+      host_detection_endpoints:
+        description: >-
+          More entries for C(certificates) in C(host_detection_infrastructure). The playbook C(rotate_root_ca) with C(--check) writes an inventory
+          that sets this variable to the listeners of each host.
+        type: list
+        elements: dict
+        default: []
       host_detection_listeners:
         description: >-
           Ports that are allowed to be open. The keys are C(allowed), C(defaults) (whether to accept well-known packaged servers)

@@ -5,6 +5,11 @@ __host_detection_config_file: /etc/custodes/detect.json
 # The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd cannot resolve. The service would
 # then fail to start, so the unit names the directory that this user cannot replace.
 __host_detection_writable_metrics_path: "{{ host_detection_metrics_directory | regex_replace('^/var/lib/prometheus/.*', '/var/lib/prometheus') }}"
+# The scanner refuses an endpoint that is listed twice, so the operator's own entry wins.
+__host_detection_certificates: "{{ host_detection_infrastructure.certificates | default([]) }}"
+__host_detection_own_endpoints: "{{ __host_detection_certificates | map(attribute='endpoint', default='') | list }}"
+__host_detection_served:
+  certificates: "{{ __host_detection_certificates + host_detection_endpoints | rejectattr('endpoint', 'in', __host_detection_own_endpoints) | list }}"
 # JSON turns a date without quotes into text.
 __host_detection_config: >-
   {{ {
@@ -18,7 +23,7 @@ __host_detection_config: >-
     'listeners': host_detection_listeners,
     'persistence': host_detection_persistence,
     'accept_package_changes': host_detection_accept_package_changes | bool,
-    'infrastructure': host_detection_infrastructure,
+    'infrastructure': host_detection_infrastructure | combine(__host_detection_served if host_detection_endpoints else {}),
     'allow': host_detection_allow | to_json | from_json,
     'delivery': host_detection_delivery,
   } }}

@@ -139,9 +139,7 @@ def test_socket_without_an_inode_causes_no_search(tree: Tree, monkeypatch: pytes
 
 def test_search_for_owners_is_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     tree.process(8, "x", "/x", sockets=range(100, 120))
-    monkeypatch.setattr(
-        "ansible_collections.custodes.security_dr.plugins.module_utils.proc.network.MAX_OPEN_FILES", 5
-    )
+    monkeypatch.setattr("ansible_collections.custodes.security_dr.plugins.module_utils.proc.network.MAX_OPEN_FILES", 5)
     tree.process(9, "x", "/x", sockets=[130])
     owners = tree.proc().network.find_socket_owners([104, 119, 130])
     assert owners.truncated

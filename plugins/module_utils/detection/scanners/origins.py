@@ -12,7 +12,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import NamedTuple, Optional
 
-from ...proc.procfs import Proc
+from ...proc.procfs import Proc, parse_unit
 from .interpreters import find_script_argument
 from .locations import TEMPORARY_DIRECTORIES
 from .signs import DELETED, get_kind
@@ -54,7 +54,7 @@ class OriginFinder:
         # Many processes have the same ancestors. The caches are small, because a user can start any number of them.
         self._get_script = lru_cache(maxsize=64)(self._read_script)
         self._get_files = lru_cache(maxsize=16)(self._read_files)
-        self._get_cgroup = lru_cache(maxsize=64)(self._read_cgroup)
+        self._get_cgroup = lru_cache(maxsize=64)(proc.read_cgroup)
 
     def find(self, pid: str, sockets: Optional[frozenset[str]] = None) -> Origin:
         """Return the origin of a process.
@@ -117,23 +117,6 @@ class OriginFinder:
     def _read_files(self, pid: str) -> frozenset[str]:
         return frozenset(file.removesuffix(DELETED) for file in self._proc.list_open_files(pid).values())
 
-    def _read_cgroup(self, pid: str) -> str:
-        """Return the path of a process in the hierarchy that systemd manages, or "". Source: cgroups(7)."""
-        try:
-            text = os.fsdecode(self._proc.read(f"{pid}/cgroup"))
-        except OSError:
-            return ""
-        match = re.search(r"(?m)^\d+:name=systemd:(.*)", text) or re.search(r"(?m)^0::(.*)", text)
-        return match[1] if match else ""
-
     def _find_unit(self, pid: str) -> str:
-        """Return the system service of a process, or "". Only root can name the groups down to that of the service."""
-        init = self._get_cgroup("1")
-        # If this host is a container, the groups of its units may be below the group of the container.
-        top = init.removesuffix("/init.scope") if init.endswith("/init.scope") else ""
-        pattern = rf"{re.escape(top)}(?:/[^/]+\.slice)*/_?([^/]+\.service)(?:/|\Z)"
-        match = re.match(pattern, self._get_cgroup(pid))
-        # Users can run anything below their own service manager.
-        if not match or match[1].startswith("user@") or self._proc.find_container(pid):
-            return ""
-        return match[1]
+        unit = parse_unit(self._get_cgroup(pid), self._get_cgroup("1"))
+        return "" if unit and self._proc.find_container(pid) else unit

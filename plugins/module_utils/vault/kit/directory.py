@@ -13,7 +13,7 @@ import hashlib
 import json
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple, Optional, Protocol
@@ -144,6 +144,18 @@ def write_kit(path: Path, request: Request, cipher: Cipher, source: Path, *, che
                     _write(path / name, data)
     changes = [*pending, *(["collections"] if is_outdated else [])]
     return {"changed": bool(changes), "path": str(path), "files": sorted(changes), "notes": content.warnings}
+
+
+def record_ca_files(path: Path, names: Iterable[str]) -> None:
+    """Make the present content of CA files a new revision of the kit. This needs no password. Raises FileError."""
+    existing = open_kit(path, None)
+    if existing is None:
+        return
+    marker = existing.marker
+    with _explaining(f"Cannot write the recovery kit {path}", "Fix that, and run this again."):
+        digests = marker["files"] | {name: hashlib.sha256(_read(path / name) or b"").hexdigest() for name in names}
+        if digests != marker["files"]:
+            _write(path / MARKER, _format_marker({**marker, "revisions": extend_revisions(marker, digests)}, digests))
 
 
 def _encrypt(file: Path, text: str, cipher: Cipher) -> bytes:

@@ -5,27 +5,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container
 from datetime import datetime, timezone
-from typing import Any, Optional
+from typing import Optional
 
-from ..base.errors import CaError, VaultPermissionError
-from ..vault_api.client import VaultClient
-from .certificates import parse_certificate
-from .dependents import Dependents, find_below
-from .role_names import refuses_name
-from .vault_pki import Issuer, VaultPki, parse_duration
+from ...base.errors import CaError, VaultPermissionError
+from ...vault_api.client import VaultClient
+from ..certificates import parse_certificate
+from ..dependents import Dependents, find_below
+from ..role_names import refuses_name
+from ..vault_pki import Issuer, VaultPki, parse_duration
+from .state import Rotation
 
 
 class Forecast:
-    """The checks for one run. `options` are those of the module _ca_forecast."""
+    """The checks for one run. `replaced` has the IDs of the intermediates that the run replaces itself."""
 
-    def __init__(self, client: VaultClient, options: Mapping[str, Any], warn: Callable[[str], None]) -> None:
-        self._client, self._options, self._warn = client, options, warn
-        mount = options["pki_mount"]
-        self._pki = VaultPki(client.request, mount, Dependents(client, mount, warn).require_none)
+    def __init__(
+        self, client: VaultClient, rotation: Rotation, replaced: Container[str], warn: Callable[[str], None]
+    ) -> None:
+        self._client, self._rotation, self._settings, self._warn = client, rotation, rotation.settings, warn
+        mount = self._settings.mount
+        self._pki = VaultPki(client.request, mount, Dependents(client, mount, warn, replaced).require_none)
         self._issuers = self._pki.issuers()
-        self._old, self._new = self._find(options["old"]), self._find(options["new"])
+        self._old = None if rotation.is_recovery else self._find(rotation.old_name)
+        self._new = self._find(self._settings.new)
         self._new_pem = self._new.certificate if self._new else ""
         self._is_active = self._new is not None and self._new.id == self._pki.default_issuer_id()
 
@@ -41,18 +45,19 @@ class Forecast:
         if not self._is_active:
             self._require_permission(f"{self._pki.mount}/config/issuers")
             self._report_lost_settings()
-        has_tasks = self._options["has_activate_tasks"]
+        has_tasks = self._rotation.changes_issuers
         if has_tasks and not dry_run:
             return
         try:
             self._check_retirement()
             # The real run goes on, because the operator needs the new root to replace an intermediate.
-            for probe in self._options["probes"] if dry_run else ():
+            probes = [probe for probe in self._settings.probes if probe.get("role")]
+            for probe in probes if dry_run else ():
                 self._check_probe(probe.get("mount") or self._pki.mount, probe["role"], str(probe.get("name", "")))
         except CaError as error:
             if self._is_active or not has_tasks:
                 raise
-            self._warn(f"The run will fail unless ca_rotation_activate_tasks resolves this: {error}")
+            self._warn(f"The run will fail unless the activation resolves this: {error}")
 
     def _find(self, name: str) -> Optional[Issuer]:
         return next((issuer for issuer in self._issuers if name and name in (issuer.id, issuer.name)), None)
@@ -61,7 +66,7 @@ class Forecast:
         certificate = parse_certificate(old.certificate, self._pki.mount)
         if certificate.issuer != certificate.subject:
             raise CaError(
-                f"Cannot rotate {self._options['old']} in {self._pki.mount}: it is an intermediate that "
+                f"Cannot rotate {self._rotation.old_name} in {self._pki.mount}: it is an intermediate that "
                 f"{certificate.issuer.rfc4514_string()} signed, not a root. Nothing was changed. Set ca_rotation_mount "
                 "and ca_rotation_old to its root, or use the provider 'files' for a root outside Vault. To replace "
                 "only the intermediate, let the same root sign a new one: the trust stores need no change."
@@ -73,23 +78,23 @@ class Forecast:
         new = dict(self._new.settings if self._new else ())
         if lost := " ".join(f"{name}={value}" for name, value in old if name not in new):
             self._warn(
-                f"{self._options['new']} does not inherit these settings of {self._options['old']}: {lost}. Its "
+                f"{self._settings.new} does not inherit these settings of {self._rotation.old_name}: {lost}. Its "
                 "certificates get the mount's URLs and Vault's defaults. To set its own before the reissue, patch "
-                f"{self._pki.mount}/issuer/{self._options['new']} in ca_rotation_activate_tasks."
+                f"{self._pki.mount}/issuer/{self._settings.new} in ca_rotation_activate_tasks."
             )
 
     def _check_expiry(self, old: Issuer) -> None:
         expiry = parse_certificate(old.certificate, self._pki.mount).not_valid_after_utc
         remaining = expiry - datetime.now(timezone.utc)
-        if parse_duration(self._options["ttl"]) < remaining.total_seconds():
+        if parse_duration(self._settings.ttl) < remaining.total_seconds():
             raise CaError(
-                f"{self._options['new']} would expire before {self._options['old']}, which is valid until "
+                f"{self._settings.new} would expire before {self._rotation.old_name}, which is valid until "
                 f"{expiry:%Y-%m-%d}. Nothing was changed. Raise ca_rotation_ttl."
             )
 
     def _check_retirement(self) -> None:
         old = self._old
-        if not old or not self._options["retire"] or old.is_retired(self._issuers):
+        if not old or not self._settings.retire or old.is_retired(self._issuers):
             return
         self._pki.require_unused(old, self._issuers, self._new_pem)
         if old.is_renewed(self._issuers):
@@ -114,12 +119,12 @@ class Forecast:
                 "Nothing was changed. Correct the name in ca_rotation_probes, or the role's allow_* options."
             )
         reference = role.get("issuer_ref") or "default"
-        if pki.mount == self._pki.mount and reference in ("default", self._options["new"]):
+        if pki.mount == self._pki.mount and reference in ("default", self._settings.new):
             return
         chain = pki.read_chain(reference)
         if chain[0] not in find_below([self._new_pem], chain):
             raise CaError(
-                f"The issuer {reference} of the role {pki.mount}/{name} does not verify with {self._options['new']}. "
+                f"The issuer {reference} of the role {pki.mount}/{name} does not verify with {self._settings.new}. "
                 "Nothing was changed. Give the role an issuer below the new root. A rotation can do that in "
                 "ca_rotation_activate_tasks."
             )

@@ -1,0 +1,147 @@
+---
+# The plays of rotate_root_ca and recover_ca. A step on the controller selects the hosts of the next plays, and none in check mode.
+# This file is private to the collection, and can change in any release.
+
+- name: Step 1 - Read the roots
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars: &controller
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  module_defaults: &connection
+    group/custodes.security_dr.vault: "{{ ca_rotation_vault | default({}) | custodes.security_dr._operator_path | custodes.security_dr.controller_connection }}"
+  tasks:
+    - name: Ask for the token in a recovery kit
+      ansible.builtin.import_tasks: ../tasks/ask_token.yml
+
+    - name: Check the settings, and read the roots
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: preflight
+
+- name: Step 2 - Find the users of the old root
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.search | default('!all') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Search the host
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: search
+
+- name: Step 3 - Show the plan, and prepare the new CAs
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars: *controller
+  module_defaults: *connection
+  tasks:
+    - name: Decide about each user, and create the CAs that do not sign yet
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: prepare
+
+- name: Step 4 - Trust the new root on every host
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.trust | default('!all') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: true
+  any_errors_fatal: true
+  tasks:
+    - name: Add the new root, and verify the trust store
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: trust
+
+- name: Step 5 - Sign with the new root
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') }}"
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars: *controller
+  module_defaults: *connection
+  tasks:
+    - name: Activate the new root if every host trusts it, and every server accepts its clients
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: activate
+
+- name: Step 6 - Reissue the host certificates
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.renew | default('!all') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  serial: "20%"
+  tasks:
+    - name: Reissue the certificates, on 20% of the hosts at a time
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: reissue
+
+- name: Step 7 - Reissue the certificates in Kubernetes
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') }}"
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars: *controller
+  module_defaults: *connection
+  tasks:
+    - name: Renew the cert-manager Certificates, one at a time
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: cert_manager
+
+- name: Step 8 - Find the remaining users of the old root
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.search_again | default('!all') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Search the host again
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: search_again
+
+- name: Step 9 - Verify every server
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') }}"
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars: *controller
+  module_defaults: *connection
+  tasks:
+    - name: Show the result, or retire the old root if ca_rotation_retire is set to its name
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: verify
+
+- name: Step 10 - Remove the retired root from every host
+  hosts: "{{ hostvars['localhost'].__ca_rotation_verified.plays.remove | default('!all') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Remove the old root, and verify the trust store
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: remove_root
+
+- name: Step 11 - Verify every server after the retirement
+  hosts: "{{ hostvars['localhost'].__ca_rotation_verified.plays.controller | default('!all') }}"
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars: *controller
+  module_defaults: *connection
+  tasks:
+    - name: Check the servers again, and show the result
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: finish

@@ -1,0 +1,211 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The first steps of a rotation or a recovery: read the roots, list the users, decide, and prepare the new CAs."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from ...base.disk.service_paths import make_work_directory
+from ...base.errors import CaError
+from . import detector, finishing, intermediates, roots, servers
+from .ca_files import CaFiles, Keeper
+from .family import parse, split_pems
+from .forecast import Forecast
+from .run import Run, join_names
+from .state import Rotation, Settings
+from .user_report import build_plan, name_users, to_pattern
+from .users import Handling, Kind, Remedy, User
+from .vault_cas import Ca, VaultCas
+
+
+def check_settings(rotation: Rotation, *, check_mode: bool) -> None:
+    """Raise CaError unless the variables describe a rotation. A list of the users needs no new root."""
+    settings = rotation.settings
+    if not settings.new and not check_mode:
+        raise CaError("ca_rotation_new is missing. Nothing was changed. Set it to the name of the new root.")
+    if not settings.is_vault and (missing := _list_missing_for_files(rotation, settings)):
+        raise CaError(f"Options are missing. Nothing was changed. With the provider 'files', set {missing}.")
+    if rotation.is_recovery:
+        return
+    if settings.new and settings.new in (settings.old, settings.retire) and settings.old in ("", settings.new):
+        raise CaError("Both roots have the same name. Nothing was changed. Give the new root another name.")
+    if settings.old and settings.retire not in ("", settings.old):
+        raise CaError(
+            f"ca_rotation_retire is '{settings.retire}', but the old root is '{settings.old}'. Nothing was changed. "
+            "Correct the name."
+        )
+
+
+def _list_missing_for_files(rotation: Rotation, settings: Settings) -> str:
+    needed = {"new_file": settings.new_file} if settings.new or rotation.is_recovery else {}
+    if not rotation.is_recovery:
+        needed |= {"old": settings.old or settings.retire, "old_file": settings.old_file}
+    return " and ".join(f"ca_rotation_{name}" for name, value in needed.items() if not value)
+
+
+def begin(rotation: Rotation, vault: VaultCas | None) -> None:
+    """Read the roots that exist. Raises CustodesError."""
+    make_work_directory(Path(rotation.settings.directory))
+    if vault:
+        roots.read_from_vault(rotation, vault)
+    else:
+        roots.read_from_files(rotation)
+    if rotation.is_recovery and not rotation.old_roots:
+        rotation.old_roots = roots.recall_old(rotation)
+    if rotation.new_root:
+        roots.check_roots(rotation)
+
+
+def plan(run: Run) -> bool:
+    """Show the users, and prepare the new CAs, which do not sign yet. Return whether anything changes.
+
+    Raises CustodesError, also if a user is neither handled nor left out.
+    """
+    rotation = run.rotation
+    listed_chains = servers.fetch_listed_chains(rotation)
+    chains = [*listed_chains, *(listener.chain for host in run.hosts for listener in host.found.listeners)]
+    if rotation.is_recovery:
+        _identify_lost_root(run, listed_chains or chains)
+    cas = run.read_cas()
+    users, issued = run.find_users(cas)
+    watch = detector.write_inventory(rotation, run.hosts, run.inventories)
+    run.terminal.show(build_plan(run, users, issued, [watch] if run.check_mode else []))
+    if not rotation.settings.new:
+        return False
+    _forecast(run, cas)
+    is_changed = False
+    if run.vault and not rotation.is_recovery:
+        is_changed = roots.create_new(rotation, run.vault, check_mode=run.check_mode)
+    if rotation.new_root:
+        roots.check_roots(rotation)
+        roots.check_lifetime(rotation, chains)
+        roots.keep_roots(rotation)
+        _note_progress(run, users)
+    _decide(run, [user for user in users if user.handling is Handling.OPEN])
+    if run.check_mode:
+        if rotation.is_retiring:
+            finishing.require_unneeded(run, users)
+        return is_changed
+    if run.vault:
+        is_changed |= intermediates.prepare(run.vault, rotation)
+    _prepare_files(run)
+    return run.update_controller(removes_old=False) or is_changed
+
+
+def _identify_lost_root(run: Run, chains: Sequence[Sequence[str]]) -> None:
+    rotation = run.rotation
+    if not rotation.old_roots:
+        listed = [pem for host in run.places for pem in host.settings.root_names]
+        in_vault = run.vault.list_issuers(rotation.settings.mount) if run.vault else []
+        known = {*run.shown, *listed, *(pem for issuer in in_vault for pem in split_pems("\n".join(issuer.chain)))}
+        rotation.old_roots = roots.find_lost(rotation, known, chains)
+        if len(rotation.old_roots) != 1 and not rotation.is_listed_call:
+            found = join_names([parse(root).subject.rfc4514_string() for root in rotation.old_roots]) or "none"
+            raise CaError(
+                f"Cannot tell the lost root. The listeners lead to these other roots: {found}. {roots.UNCHANGED} Set "
+                "ca_rotation_old_file to the lost root, which any host's trust store has."
+            )
+        roots.check_roots(rotation)
+    if not rotation.old_roots:
+        run.terminal.warn(
+            "The users of the lost root were not searched, and its limits, such as name constraints, were not "
+            "compared: no endpoint leads to a known root. Set ca_rotation_old_file to the lost root."
+        )
+    rotation.old_name = join_names([parse(root).subject.rfc4514_string() for root in rotation.old_roots])
+
+
+def _forecast(run: Run, cas: Sequence[Ca]) -> None:
+    """Raise CaError if a later step would fail. A real recovery distributes its root first, because that is urgent."""
+    rotation = run.rotation
+    if run.vault and (run.check_mode or not rotation.is_recovery):
+        done = [old for old, _new in intermediates.list_replaced(rotation, cas)]
+        replaced = [ca.issuer.id for ca in (*intermediates.list_selected(rotation, cas), *done)]
+        Forecast(run.vault.client, rotation, replaced, run.terminal.warn).check(run.check_mode)
+    if not run.check_mode:
+        return
+    if missing := sorted(set(rotation.hosts).difference(host.name for host in run.hosts)):
+        raise CaError(
+            f"The real run could not verify that these hosts trust {rotation.settings.new}: {', '.join(missing)}. "
+            "Nothing was changed. Run the playbook without --limit."
+        )
+    scan = [] if rotation.is_recovery else servers.scan_listed(rotation, roots.bundle_both(rotation))
+    if unread := [entry for entry in scan if "serial" not in entry]:
+        raise CaError(
+            f"Cannot read the certificates of {', '.join(entry['name'] for entry in unread)}: "
+            f"{' '.join(entry['reason'] for entry in unread)} Nothing was changed. Fix these servers, or correct "
+            "ca_rotation_endpoints."
+        )
+
+
+def _note_progress(run: Run, users: Sequence[User]) -> None:
+    """Find out how far an earlier run has come."""
+    rotation = run.rotation
+    scan = servers.scan_listed(rotation, servers.bundle_new(rotation))
+    rotation.scanned = [entry["fingerprint_sha256"] for entry in scan if "serial" in entry]
+    rotation.has_old_endpoints = not all(entry["valid"] for entry in scan)
+    # An unreachable server does not count as a user, so that the old root is not added again.
+    is_served = any("serial" in entry and not entry["valid"] for entry in scan)
+    if not rotation.is_listed_call:
+        is_served |= any(user.kind is Kind.LISTENER for user in users)
+    rotation.is_retiring = rotation.retires and (rotation.is_old_retired or not is_served)
+
+
+def _decide(run: Run, pending: list[User]) -> None:
+    """Ask about the open users, and add the answers to the settings. Raises CaError if some stay open."""
+    settings = run.rotation.settings
+    offered = [user for user in pending if user.remedy in (Remedy.FILES, Remedy.INTERMEDIATES)]
+    others = [user for user in pending if user not in offered]
+    answer = None
+    if offered and not run.check_mode:
+        answer = run.terminal.ask(f"To let this run {_describe_offer(offered)}, type yes")
+        if answer == "yes":
+            settings.files += [to_pattern(user.subject) for user in offered if user.remedy is Remedy.FILES]
+            settings.replace_intermediates |= any(user.remedy is Remedy.INTERMEDIATES for user in offered)
+            pending = others
+    if pending and not run.check_mode:
+        answer = run.terminal.ask(f"To go on without {len(pending)} open users, which may then fail, type skip")
+        if answer == "skip":
+            settings.leave_out += name_users(pending)
+            return
+    if not pending or (answer is None and run.rotation.is_listed_call):
+        return
+    if run.check_mode:
+        outcome = "Without a terminal, the real run would stop here. Nothing was changed."
+    elif run.rotation.is_recovery:
+        outcome = f"{roots.UNCHANGED} The rebuilt CA already signs, so pause automatic renewals."
+    else:
+        outcome = f"{roots.UNCHANGED} {settings.new} exists, but this run has not activated it."
+    raise CaError(
+        f"{len(pending)} users of the old root are neither handled nor left out. {outcome} Follow the next steps "
+        "above, with the settings in group_vars/all, and run the playbook again."
+    )
+
+
+def _describe_offer(offered: Sequence[User]) -> str:
+    works = {Remedy.FILES: "update the {} open files", Remedy.INTERMEDIATES: "replace the {} intermediates"}
+    counts = {remedy: sum(user.remedy is remedy for user in offered) for remedy in works}
+    return " and ".join(works[remedy].format(count) for remedy, count in counts.items() if count)
+
+
+def _prepare_files(run: Run) -> None:
+    """Read the CRLs that files need. Raises CaError if the run has nothing to add to a file."""
+    rotation, cas = run.rotation, run.read_cas()
+    needs_crls, lacking = False, []
+    for host in run.places:
+        files = CaFiles(rotation, host)
+        needs_crls |= any(file.crls for file in files.select(Keeper.THIS_RUN))
+        lacking += [f"{host.name}:{file.path}" for file in files.list_lacking()]
+    if run.vault and needs_crls:
+        rotation.crls = {ca.certificate: run.vault.read_crl(ca) for ca in cas if ca.certificate in rotation.crls}
+    if not lacking:
+        return
+    problem = (
+        f"These files trust an old intermediate, whose successor is not known yet: {join_names(lacking)}. Add the new "
+        "intermediate or the new root to them yourself, or name them in ca_rotation_leave_out."
+    )
+    if not rotation.is_listed_call:
+        raise CaError(f"{problem} {roots.UNCHANGED}")
+    run.terminal.warn(problem)

@@ -1,0 +1,129 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The result of a rotation or a recovery."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from ...report.commands import format_playbooks
+from ...report.model import Fact, Fix, Level, Notice, Report, Verdict
+from . import verifiers
+from .ca_files import CaFiles, Keeper
+from .family import Family, list_shown
+from .run import Run, join_names
+from .signing import describe
+from .user_report import list_restarts
+from .users import Handling, Kind, User
+
+_HOLDERS = (Kind.CERTIFICATE, Kind.LISTENER, Kind.ISSUED)
+
+
+class Evidence(NamedTuple):
+    """The observations at the end of a run.
+
+    Attributes:
+        users: those that the last search has found.
+        not_reloaded: the units whose files have changed, but that have no reload.
+        notices: the warnings about the variables.
+    """
+
+    users: Sequence[User]
+    findings: Sequence[verifiers.Finding]
+    not_reloaded: Sequence[str]
+    notices: Sequence[str]
+
+
+def build_result(run: Run, evidence: Evidence) -> Report:
+    """Return the result of a run that has reached its end."""
+    rotation = run.rotation
+    attention = list(_iter_attention(run, evidence))
+    word = "RECOVERED" if rotation.is_recovery else "ROTATED AND RETIRED" if rotation.retires else "ROTATED"
+    headline = (
+        Verdict(f"{word}, with open points above.", Level.DOUBTFUL) if attention else Verdict(f"{word}.", Level.GOOD)
+    )
+    fate = "is retired" if rotation.retires else "stays trusted"
+    return Report(
+        "The new root",
+        headline,
+        f"The CA signs with {rotation.settings.new}, and {rotation.old_name or 'the lost root'} {fate}.",
+        attention=attention,
+        facts=list(_iter_facts(run, evidence.findings)),
+        next_steps=list(_iter_next_steps(run)),
+    )
+
+
+def _iter_attention(run: Run, evidence: Evidence) -> Iterator[Notice]:
+    yield from map(Notice, evidence.notices)
+    unproven = [finding for finding in evidence.findings if finding.verdict is verifiers.Verdict.NOT_PROVEN]
+    yield from (Notice(f"Not proven: {sentence}") for sentence in describe(unproven))
+    remaining = [user for user in evidence.users if user.handling is not Handling.LEFT_OUT]
+    if holders := [user for user in remaining if user.kind in _HOLDERS]:
+        yield Notice(f"These certificates are still from the old root: {_name(holders)}.")
+    if others := [user for user in remaining if user.kind not in _HOLDERS and user.handling is Handling.OPEN]:
+        yield Notice(
+            f"These users do not have the new root: {_name(others)}. A run with --check prints their settings."
+        )
+    if evidence.not_reloaded:
+        yield Notice(
+            f"Restart these services, which cannot reload their CA files: {join_names(evidence.not_reloaded)}."
+        )
+    yield from list_restarts(run, is_done=True)
+    if run.rotation.retires and (kept := _list_files(run, (Keeper.ALREADY_DONE, Keeper.NOBODY, Keeper.LEFT_OUT))):
+        yield Notice(f"These files still have the old root or its CRLs: {join_names(kept, 10)}.")
+
+
+def _name(users: Sequence[User]) -> str:
+    return join_names(list(dict.fromkeys(f"{user.place}:{user.subject}" for user in users)), 10)
+
+
+def _list_files(run: Run, keepers: Sequence[Keeper], *, needs_crls: bool = False) -> list[str]:
+    names = []
+    for host in run.places:
+        files = CaFiles(run.rotation, host)
+        selected = [
+            file for file in files.files if files.find_keeper(file) in keepers and (file.crls or not needs_crls)
+        ]
+        names += [f"{host.name}:{file.path}" for file in selected]
+    return names
+
+
+def _iter_facts(run: Run, findings: Sequence[verifiers.Finding]) -> Iterator[Fact]:
+    rotation = run.rotation
+    pods = "" if rotation.hosts else " The ConfigMaps have it."
+    followed = len(_list_files(run, [Keeper.THIS_RUN]))
+    yield Fact(
+        "Trust", f"The trust stores of {len(rotation.hosts)} hosts and {followed} more files have the new root.{pods}"
+    )
+    moved = 0
+    for host in run.hosts:
+        family = Family(rotation, list_shown(host.found))
+        moved += sum(bool(one.chain) and family.is_new(one.chain[0]) for one in host.found.listeners)
+    listed = f" and all {len(rotation.endpoints)} listed endpoints" if rotation.endpoints else ""
+    yield Fact("Servers", f"{moved} listeners{listed} serve a certificate of the new root.")
+    proven = sum(finding.verdict is verifiers.Verdict.PROVEN for finding in findings)
+    if findings:
+        yield Fact("Clients", f"{proven} of {len(findings)} servers that ask for a certificate passed the comparison.")
+    else:
+        yield Fact("Clients", "No server asked for a client certificate of this CA.")
+    if gaps := run.list_gaps():
+        yield Fact("Caution", f"{len(gaps)} parts of the estate were not searched. The plan names them.")
+
+
+def _iter_next_steps(run: Run) -> Iterator[Fix]:
+    rotation = run.rotation
+    if crl_files := _list_files(run, [Keeper.THIS_RUN], needs_crls=True):
+        cas = "the new CAs" if rotation.retires else "both the old and the new CAs"
+        yield Fix(f"Let the job that refreshes {join_names(crl_files, 2)} fetch the CRLs of {cas}, before they expire.")
+    if any(file.is_ours for file in CaFiles(rotation, run.controller).files):
+        yield Fix("Run protect_vault, which saves the nodes' files again. Then replace your copies of the kit.")
+    if rotation.retires:
+        yield Fix("Replace the old root by the new root in trust_store_roots, if the inventory lists it.")
+    elif rotation.is_recovery:
+        yield Fix("If the lost key may be stolen, remove the lost root now, as the runbook ca-lost.md describes.")
+    else:
+        names = {"ca_rotation_new": rotation.settings.new, "ca_rotation_retire": rotation.old_name}
+        command = format_playbooks("rotate_root_ca", inventory=run.inventories, **names)
+        yield Fix("When nothing needs the old root any more, retire it with the same variables:", command)

@@ -1,0 +1,111 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The collaborators of a step on the controller."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Protocol
+
+from ...report.model import Report
+from ..users.follow import apply_edit
+from ..users.found import Listener
+from ..users.handshake import Connect
+from . import intermediates
+from .ca_files import CaFiles, Keeper
+from .family import Family, is_root, list_shown
+from .issued import Issued, find_issued
+from .state import Host, Rotation
+from .users import User, list_users
+from .vault_cas import Ca, VaultCas
+
+
+class Terminal(Protocol):
+    """The operator's screen."""
+
+    def show(self, report: Report) -> None:
+        """Print a report with its sections."""
+
+    def show_result(self, report: Report) -> None:
+        """Print the end of a run."""
+
+    def warn(self, text: str) -> None:
+        """Print a warning."""
+
+    def ask(self, question: str) -> str | None:
+        """Return the answer, or None if no operator can answer."""
+
+
+@dataclass
+class Run:
+    """One step's view of the estate.
+
+    Attributes:
+        hosts: those that have answered the last search.
+        controller: its own CA files, and those of the kit.
+        vault: None for another CA.
+        route: returns the way from the controller to a listener of a host.
+    """
+
+    rotation: Rotation
+    hosts: Sequence[Host]
+    controller: Host
+    vault: VaultCas | None
+    terminal: Terminal
+    route: Callable[[str, Listener], Connect]
+    inventories: Sequence[str] = ()
+    check_mode: bool = False
+
+    @property
+    def places(self) -> list[Host]:
+        """The hosts and the controller."""
+        return [*self.hosts, self.controller]
+
+    @property
+    def shown(self) -> set[str]:
+        """The certificates in all of these places."""
+        return {pem for host in self.places for pem in list_shown(host.found)}
+
+    def read_cas(self) -> list[Ca]:
+        """Return the CAs in Vault, and bring the intermediates in `rotation` up to date."""
+        rotation = self.rotation
+        family = Family(rotation, self.shown)
+        rotation.cas = sorted(pem for pem in family.old_cas | family.new_cas if not is_root(pem))
+        if self.vault is None:
+            return []
+        cas = self.vault.read(rotation)
+        rotation.successors = intermediates.map_successors(rotation, cas)
+        signers = {rotation.new_root, *rotation.successors.values(), *(ca.certificate for ca in cas if ca.is_in_use)}
+        rotation.crls = {pem: rotation.crls.get(pem, "") for pem in sorted(signers & Family(rotation).new_cas)}
+        return cas
+
+    def find_users(self, cas: Sequence[Ca]) -> tuple[list[User], Issued]:
+        """Return the users of the old root, and the certificates that no host has shown."""
+        issued = find_issued(self.vault, cas, Family(self.rotation), self.shown) if self.vault else Issued({}, 0)
+        return list_users(self.rotation, self.places, cas, issued), issued
+
+    def list_gaps(self) -> list[str]:
+        """Return a sentence for each part of the estate that was not searched."""
+        hosts_by_gap: dict[str, list[str]] = {}
+        for host in self.hosts:
+            for gap in host.found.gaps:
+                hosts_by_gap.setdefault(gap, []).append(host.name)
+        gaps = [f"{join_names(hosts)}: {gap}" for gap, hosts in hosts_by_gap.items()]
+        if missing := sorted(set(self.rotation.hosts).difference(host.name for host in self.hosts)):
+            gaps.insert(0, f"{join_names(missing)}: --limit excludes the search.")
+        return [*gaps, *dict.fromkeys(self.vault.gaps if self.vault else ())]
+
+    def update_controller(self, *, removes_old: bool) -> bool:
+        """Let the controller's files follow. Return whether one changes. Raises FileError and TlsError."""
+        files = CaFiles(self.rotation, self.controller)
+        edits = [files.build_edit(file, removes_old=removes_old) for file in files.select(Keeper.THIS_RUN)]
+        changes = [apply_edit(edit, check_mode=self.check_mode) for edit in edits]
+        return any(changes)
+
+
+def join_names(names: Sequence[str], limit: int = 4) -> str:
+    """Return the first names, and the number of the others."""
+    more = f" and {len(names) - limit} more" if len(names) > limit else ""
+    return ", ".join(names[:limit]) + more

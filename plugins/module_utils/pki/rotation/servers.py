@@ -1,0 +1,131 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Check the certificates that the listed endpoints and the listeners of the hosts serve."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from typing import Any
+
+from cryptography.hazmat.primitives.serialization import Encoding
+from OpenSSL import SSL
+
+from ...base import activity
+from ...base.errors import CaError, TlsError
+from ...base.times import format_now
+from ..chain import Bundle, ChainVerdict, verify_chain
+from ..endpoints import Endpoint, EndpointResult, fetch_peer_chain, verify_endpoints
+from ..users.found import Listener, to_pem
+from .family import Family, list_shown, parse
+from .roots import bundle_both, read_text
+from .state import Host, Rotation
+
+POLL_SECONDS = 2.0
+Scan = list[dict[str, Any]]
+"""The ``certificates`` of tls_endpoint_info."""
+
+
+def scan_listed(rotation: Rotation, bundle: Bundle) -> Scan:
+    """Verify the listed endpoints."""
+    return [_describe(result) for result in verify_endpoints(rotation.endpoints, [], bundle)]
+
+
+def fetch_listed_chains(rotation: Rotation) -> list[list[str]]:
+    """Return the chain of each listed endpoint, which is empty if it cannot be read."""
+
+    def fetch(endpoint: Endpoint) -> list[str]:
+        with suppress(OSError, ValueError, SSL.Error):
+            return [to_pem(one.public_bytes(Encoding.DER)) for one in fetch_peer_chain(endpoint, 10.0)]
+        return []
+
+    with ThreadPoolExecutor(64) as pool:
+        return list(pool.map(fetch, rotation.endpoints))
+
+
+def bundle_new(rotation: Rotation) -> Bundle:
+    """Return the new root alone."""
+    return Bundle(rotation.new_root.encode(), str(rotation.locate("new.pem")))
+
+
+def bundle_of_host(rotation: Rotation, host: str) -> Bundle:
+    """Return the controller's copy of a host's trust store. Raises TlsError."""
+    path = rotation.locate(f"{host}.bundle.pem")
+    return Bundle(read_text(path).encode(), str(path))
+
+
+def require_listed(rotation: Rotation) -> Scan:
+    """Wait until the listed endpoints chain to the new root, and verify them with every trust store. Raises CaError."""
+    if not rotation.endpoints:
+        return []
+    deadline = time.monotonic() + rotation.settings.wait
+    scan = scan_listed(rotation, bundle_new(rotation))
+    with activity.waiting("the listed endpoints to serve their new certificates"):
+        while _list_problems(scan) and time.monotonic() < deadline:
+            time.sleep(POLL_SECONDS)
+            scan = scan_listed(rotation, bundle_new(rotation))
+    _require_valid(scan)
+    # One host stands for all with the same trust store.
+    hosts = {read_text(rotation.locate(f"{host}.bundle.pem")): host for host in rotation.hosts}
+    scans = [scan_listed(rotation, bundle_of_host(rotation, host)) for host in hosts.values()]
+    for one in scans:
+        _require_valid(one)
+    return [entry for one in scans for entry in one] or scan
+
+
+def _list_problems(scan: Scan) -> list[str]:
+    return [f"{entry['name']}: {entry['reason']}" for entry in scan if not entry["valid"]]
+
+
+def _require_valid(scan: Scan) -> None:
+    if problems := _list_problems(scan):
+        raise CaError(f"{len(problems)} of {len(scan)} certificates have problems. {' '.join(problems)}")
+
+
+def list_rejected(rotation: Rotation, host: str) -> list[str]:
+    """Return a sentence for each listed endpoint with a new certificate that a host would reject."""
+    scan = scan_listed(rotation, bundle_of_host(rotation, host)) if rotation.has_old_endpoints else []
+    return _list_problems(
+        [entry for entry in scan if entry.get("fingerprint_sha256", "") not in ("", *rotation.scanned)]
+    )
+
+
+def list_broken(rotation: Rotation, before: Host, after: Sequence[Listener]) -> list[str]:
+    """Return a sentence for each port of a host that served a valid certificate of the CA, and no longer does."""
+    both, problems = bundle_both(rotation), []
+    family = Family(rotation, list_shown(before.found))
+    for port in sorted({one.port for one in before.found.listeners if family.needs_old_root(one.chain)}):
+        earlier = [one.chain for one in before.found.listeners if one.port == port]
+        current = [one.chain for one in after if one.port == port]
+        if not current:
+            problems.append(f"{before.name}:{port} no longer answers a TLS handshake.")
+        elif any(verdict.chain_valid for verdict in _verify_chains(earlier, both)):
+            changed = _verify_chains((chain for chain in current if chain not in earlier), both)
+            problems += [f"{before.name}:{port}: {verdict.cause}" for verdict in changed if not verdict.chain_valid]
+    return problems
+
+
+def scan_found(rotation: Rotation, hosts: Iterable[Host]) -> Scan:
+    """Return the evidence for the trust role: the new root, and the listeners that lead to it."""
+    new = bundle_new(rotation)
+    results = [EndpointResult(rotation.settings.new, verify_chain([parse(rotation.new_root)], new))]
+    for host in hosts:
+        for listener in host.found.listeners:
+            verdicts = [verdict for verdict in _verify_chains([listener.chain], new) if verdict.chain_valid]
+            results += [EndpointResult(f"{host.name}:{listener.port}", verdict) for verdict in verdicts]
+    return [_describe(result) for result in results]
+
+
+def _verify_chains(chains: Iterable[Sequence[str]], bundle: Bundle) -> list[ChainVerdict]:
+    verdicts = []
+    for chain in filter(None, chains):
+        with suppress(CaError, TlsError):
+            verdicts.append(verify_chain([parse(pem) for pem in chain], bundle))
+    return verdicts
+
+
+def _describe(result: EndpointResult) -> dict[str, Any]:
+    return {**result.to_dict(0), "checked_at": format_now()}

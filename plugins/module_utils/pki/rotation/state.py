@@ -1,0 +1,168 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The values that the steps of a rotation pass on. They have no secret, and a registered variable carries them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass, field
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Any
+
+from ..endpoints import Endpoint
+from ..users.found import Found
+
+CONTROLLER, ISSUER, ROLE, ISSUED = "controller", "issuer", "role", "certificate"
+"""The places in the list of users that are not hosts."""
+
+
+@dataclass
+class Settings:
+    """The variables of the controller, without the prefix ``ca_rotation_``. Paths are absolute, and `wait` is in s."""
+
+    provider: str
+    mount: str
+    old: str
+    new: str
+    common_name: str
+    ttl: str
+    key_type: str
+    old_file: str
+    new_file: str
+    endpoints: list[dict[str, Any]]
+    wait: int
+    probes: list[dict[str, Any]]
+    activate_tasks: str
+    replace_intermediates: bool
+    files: list[str]
+    leave_out: list[str]
+    retire: str
+    retire_without: list[str]
+    directory: str
+
+    @property
+    def is_vault(self) -> bool:
+        """Whether Vault is the CA."""
+        return self.provider == "vault_pki"
+
+
+@dataclass
+class Rotation:
+    """A rotation or a recovery. Certificates and CRLs are in PEM, as `found.to_pem` writes it.
+
+    Attributes:
+        old_roots: one root. A recovery may know none, or several that its endpoints lead to.
+        new_root: empty until it exists.
+        cas: the intermediates that Vault or a host has shown.
+        successors: the new intermediate that takes the place of an old one.
+        crls: the CRL of each new CA in Vault, or "" if no file needs it.
+        is_retiring: whether the retirement is confirmed, and no server still needs the old root.
+        scanned: the fingerprints of the certificates that the listed endpoints had at the start.
+        has_old_endpoints: whether one of those did not verify with the new root.
+    """
+
+    is_recovery: bool
+    settings: Settings
+    hosts: list[str]
+    old_name: str = ""
+    old_roots: list[str] = field(default_factory=list)
+    new_root: str = ""
+    cas: list[str] = field(default_factory=list)
+    successors: dict[str, str] = field(default_factory=dict)
+    crls: dict[str, str] = field(default_factory=dict)
+    is_old_retired: bool = False
+    is_retiring: bool = False
+    scanned: list[str] = field(default_factory=list)
+    has_old_endpoints: bool = False
+
+    @property
+    def is_listed_call(self) -> bool:
+        """Whether the operator has typed the old root and the endpoints, as every release before 1.5.0 required.
+
+        Without a terminal, such a run stops only for harm that was shown.
+        """
+        return bool(self.settings.endpoints) and (self.is_recovery or bool(self.settings.old))
+
+    @property
+    def has_activate_tasks(self) -> bool:
+        """Whether the operator's tasks run. In a recovery, they might re-sign a stolen key."""
+        return bool(self.settings.activate_tasks) and not self.is_recovery
+
+    @property
+    def changes_issuers(self) -> bool:
+        """Whether the activation changes intermediates or roles."""
+        return self.has_activate_tasks or self.settings.replace_intermediates
+
+    @property
+    def retires(self) -> bool:
+        """Whether the run ends with the retirement of the old root."""
+        return bool(self.settings.retire) and not self.is_recovery
+
+    @property
+    def endpoints(self) -> list[Endpoint]:
+        """The listed endpoints."""
+        return [Endpoint(**entry) for entry in self.settings.endpoints]
+
+    def locate(self, name: str) -> Path:
+        """Return a file in the directory of the rotation."""
+        return Path(self.settings.directory, name)
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the values for a task's result."""
+        return asdict(self)
+
+    @classmethod
+    def from_dict(cls, values: Mapping[str, Any]) -> Rotation:
+        """Return the rotation of `to_dict`."""
+        return cls(**{**values, "settings": Settings(**values["settings"])})
+
+
+@dataclass
+class HostSettings:
+    """The variables of a host.
+
+    Attributes:
+        has_renewal: whether it has reissue tasks or services.
+        has_own_role: whether the operator's role changes its trust store.
+        managed_paths: the files that its trust role writes.
+        root_names: the name of each root in trust_store_roots.
+        sources: files on the controller from which a role copies CAs to it.
+    """
+
+    has_renewal: bool = False
+    has_own_role: bool = False
+    manages_system: bool = False
+    bundle: str = ""
+    managed_paths: list[str] = field(default_factory=list)
+    reload_services: list[str] = field(default_factory=list)
+    root_names: dict[str, str] = field(default_factory=dict)
+    sources: list[str] = field(default_factory=list)
+    files: list[str] = field(default_factory=list)
+    leave_out: list[str] = field(default_factory=list)
+
+
+@dataclass
+class Host:
+    """A host of the inventory, or the controller, with the result of its search."""
+
+    name: str
+    settings: HostSettings
+    found: Found
+
+    @property
+    def bundle(self) -> str:
+        """The file with all roots that the host trusts."""
+        return self.found.real_paths.get(self.settings.bundle) or self.found.system_bundle
+
+
+def is_matched(place: str, subject: str, patterns: Iterable[str]) -> bool:
+    """Return whether a pattern of a setting selects a user. A pattern without a place selects it everywhere."""
+    return any(fnmatchcase(f"{place}:{subject}", pattern) or fnmatchcase(subject, pattern) for pattern in patterns)
+
+
+def select_port_patterns(host: str, patterns: Iterable[str]) -> list[str]:
+    """Return the part of each pattern that a port of this host would have to match."""
+    parts = (pattern.rpartition(":") for pattern in patterns)
+    return [subject for place, _colon, subject in parts if fnmatchcase(host, place or "*")]

@@ -1,0 +1,146 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Show the users of the old root, and the settings that handle the open ones."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Sequence
+
+from ...report.model import Fix, Level, Notice, Report, Section, Table, Verdict
+from ..users import files, listeners
+from .ca_files import CaFiles, Keeper
+from .issued import Issued
+from .run import Run, join_names
+from .state import ISSUED, Rotation
+from .users import Handling, Kind, Remedy, User
+
+_MAX_SETTLED_ROWS, _MAX_GAPS = 20, 5
+"""A real run shows this many. A run with --check shows all."""
+_IN_VAULT = (Kind.INTERMEDIATE, Kind.ROLE, Kind.ISSUED)
+
+
+def to_pattern(text: str) -> str:
+    """Return a pattern for a name from a host. In the operator's variables, Ansible would run a template in it."""
+    return re.sub(r"[^\w@%+=:,./ ()-]", "?", text)
+
+
+def name_users(users: Iterable[User]) -> list[str]:
+    """Return the patterns that select exactly these users."""
+    return list(dict.fromkeys(to_pattern(f"{user.place}:{user.subject}") for user in users))
+
+
+def format_setting(name: str, *lists: Iterable[str]) -> str:
+    """Return a line of YAML. It has the present values too, because it replaces them."""
+    return f"{name}: {json.dumps(list(dict.fromkeys(value for values in lists for value in values)))}"
+
+
+def build_plan(run: Run, users: Sequence[User], issued: Issued, further_steps: Sequence[Fix]) -> Report:
+    """Return the list that begins each run."""
+    rotation = run.rotation
+    counts = [(handling, sum(user.handling is handling for user in users)) for handling in Handling]
+    summary = ", ".join(f"{count} {handling.value}" for handling, count in counts if count) or "no user was found"
+    is_open = any(user.handling is Handling.OPEN for user in users)
+    gaps = run.list_gaps()
+    if not run.check_mode and len(gaps) > _MAX_GAPS:
+        gaps[_MAX_GAPS:] = [f"A run with --check lists {len(gaps) - _MAX_GAPS} more."]
+    return Report(
+        "Who depends on the old root?",
+        Verdict(_describe_work(rotation), Level.DOUBTFUL if is_open else Level.NEUTRAL),
+        summary,
+        scope=[_describe_scope(run, issued)],
+        sections=[
+            Section("Users of the old root", table=tabulate(users, None if run.check_mode else _MAX_SETTLED_ROWS)),
+            Section("May need a restart", notices=list_restarts(run)),
+            Section("Not searched", notices=[Notice(gap) for gap in gaps]),
+        ],
+        next_steps=[*_iter_remedies(rotation, users), *filter(None, further_steps)],
+    )
+
+
+def _describe_work(rotation: Rotation) -> str:
+    old, new = rotation.old_name, rotation.settings.new
+    if rotation.is_recovery:
+        return f"Replace the lost root {old} by {new}" if old else f"Distribute {new}, without knowing the lost root"
+    if not new:
+        return f"The users of the root {old}"
+    return f"Replace the root {old} by {new}{', and retire it' if rotation.retires else ''}"
+
+
+def _describe_scope(run: Run, issued: Issued) -> str:
+    scope = f"Searched {len(run.hosts)} hosts{' and the PKI mounts of Vault' if run.vault else ''}."
+    if run.check_mode:
+        scope += (
+            f" On each host: the files that services name, up to {files.MAX_ENTRIES:,} entries in "
+            f"ca_rotation_directories ({files.MAX_DEPTH} levels, 1 MiB each, {files.MAX_SECONDS} s), and up to "
+            f"{listeners.MAX_LISTENERS} listeners without STARTTLS."
+        )
+    if issued.renewed:
+        scope += f" {issued.renewed} certificates are not listed, because newer ones have the same names."
+    return scope
+
+
+def tabulate(users: Sequence[User], max_settled: int | None = None) -> Table:
+    """Return the users, the open ones first. Equal users on several hosts share a row."""
+    places: dict[tuple[Handling, str, str], list[str]] = {}
+    for user in sorted(users, key=lambda user: (list(Handling).index(user.handling), list(Kind).index(user.kind))):
+        services = f" ({join_names(user.services, 2)})" if user.services and user.kind is not Kind.SYSTEM else ""
+        key = (user.handling, f"{user.kind.value} {user.subject}{services}", user.note)
+        hosts = places.setdefault(key, [])
+        if user.kind not in _IN_VAULT and user.place not in hosts:
+            hosts.append(user.place)
+    rows = [[handling.value, title, join_names(hosts), note] for (handling, title, note), hosts in places.items()]
+    limit = len(rows) if max_settled is None else sum(key[0] is Handling.OPEN for key in places) + max_settled
+    if len(rows) > limit:
+        rows[limit:] = [[f"A run with --check lists {len(rows) - limit} more."]]
+    return Table((), rows, len(rows), len(rows))
+
+
+def _iter_remedies(rotation: Rotation, users: Sequence[User]) -> Iterator[Fix]:
+    settings, pending = rotation.settings, [user for user in users if user.handling is Handling.OPEN]
+    by_remedy = {remedy: [user for user in pending if user.remedy is remedy and not user.fix] for remedy in Remedy}
+    if by_remedy[Remedy.FILES]:
+        yield offer_files(rotation, (user.subject for user in by_remedy[Remedy.FILES]))
+    if by_remedy[Remedy.INTERMEDIATES]:
+        advice = "To let the run replace the intermediates, with new keys, set:"
+        yield Fix(advice, f"{Remedy.INTERMEDIATES.value}: true")
+    if hosts := list(dict.fromkeys(user.place for user in by_remedy[Remedy.RENEWAL])):
+        yield Fix(f"Set {Remedy.RENEWAL.value} to a task file that renews the certificates of {join_names(hosts)}.")
+    yield from (user.fix for user in pending if user.fix)
+    if others := by_remedy[Remedy.OPERATOR]:
+        subject = "the holders of these certificates" if all(user.place == ISSUED for user in others) else "these users"
+        advice = (
+            f"Give {subject} the new root yourself. A real run writes it to {rotation.locate('new.pem')}. Then set:"
+        )
+        yield Fix(advice, format_setting(Remedy.OPERATOR.value, settings.leave_out, name_users(others)))
+
+
+def offer_files(rotation: Rotation, paths: Iterable[str]) -> Fix:
+    """Return the setting with which the run updates these files."""
+    advice = "To let the run add the new CAs and CRLs to these files, and reload their services, set:"
+    return Fix(advice, format_setting(Remedy.FILES.value, rotation.settings.files, map(to_pattern, paths)))
+
+
+def list_restarts(run: Run, *, is_done: bool = False) -> list[Notice]:
+    """Return a notice on the services that read their roots only at their start. `is_done`: the roots have changed."""
+    hosts_by_service: dict[str, list[str]] = {}
+    for host in run.hosts:
+        ca_files = CaFiles(run.rotation, host)
+        changed = [
+            file for file in ca_files.files if ca_files.find_keeper(file) in (Keeper.TRUST_ROLE, Keeper.THIS_RUN)
+        ]
+        for service in host.found.services:
+            has_restarted = is_done and service.started_at > host.found.system_changed_at
+            uses_system = any(file.is_system for file in changed) and not has_restarted
+            names_file = any(service.name in file.services and not file.is_system for file in changed)
+            if service.keeps_roots and (uses_system or names_file):
+                hosts_by_service.setdefault(service.name, []).append(host.name)
+    if not hosts_by_service:
+        return []
+    names = "; ".join(f"{service} on {join_names(hosts, 2)}" for service, hosts in sorted(hosts_by_service.items()))
+    advice = "Restart those that connect to a server of this CA"
+    if not is_done:
+        advice += ", or list them in trust_store_environment_services"
+    return [Notice(f"These services may read their roots only at their start: {names}. {advice}.")]

@@ -1,0 +1,170 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""List the users of the old root, each with the part that handles it."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from enum import Enum
+
+from ...report.model import Fix
+from ..users.found import File
+from . import intermediates
+from .ca_files import CaFiles, Keeper
+from .family import Family, is_ca, is_expired, is_root
+from .issued import Issued
+from .state import ISSUED, ISSUER, ROLE, Host, Rotation, is_matched
+from .vault_cas import Ca
+
+
+class Kind(Enum):
+    """The way in which something uses the old root."""
+
+    SYSTEM = "system roots"
+    CA_FILE = "CA file"
+    CRL_FILE = "CRL file"
+    CERTIFICATE = "certificate"
+    LISTENER = "listener"
+    VERIFIER = "asks for client certificates"
+    INTERMEDIATE = "intermediate"
+    ROLE = "role"
+    ISSUED = "issued by Vault"
+
+
+class Handling(Enum):
+    """The decision about a user, in the order of the list."""
+
+    OPEN = "open"
+    HANDLED = "handled"
+    LEFT_OUT = "left out"
+
+
+class Remedy(Enum):
+    """The way to handle an open user."""
+
+    FILES = "ca_rotation_files"
+    INTERMEDIATES = "ca_rotation_replace_intermediates"
+    RENEWAL = "ca_rotation_reissue_tasks"
+    OPERATOR = "ca_rotation_leave_out"
+
+
+@dataclass(frozen=True)
+class User:
+    """Something that depends on the old root.
+
+    Attributes:
+        place: a host, or the kind of an object in Vault. A setting selects a user as ``PLACE:SUBJECT``.
+        note: what the run does, or what the user lacks.
+        services: those that serve or read it.
+        fix: a next step that is not a setting.
+    """
+
+    kind: Kind
+    place: str
+    subject: str
+    handling: Handling
+    note: str
+    remedy: Remedy = Remedy.OPERATOR
+    services: Sequence[str] = ()
+    fix: Fix = Fix()
+
+
+def list_users(rotation: Rotation, hosts: Sequence[Host], cas: Sequence[Ca], issued: Issued) -> list[User]:
+    """Return the users on the hosts and in Vault."""
+    users = [user for host in hosts for user in list_host_users(rotation, host)]
+    in_vault = [*_iter_signers(rotation, cas), *_iter_issued(issued)]
+    return users + [_apply_leave_out(user, rotation.settings.leave_out) for user in in_vault]
+
+
+def list_host_users(rotation: Rotation, host: Host) -> list[User]:
+    """Return the users on one host."""
+    files = CaFiles(rotation, host)
+    # The system trust store has the root in several files.
+    system = [file for file in files.files if file.path == host.found.system_bundle]
+    users = [_describe_ca_file(files, file, host) for file in files.files if file in system or not file.is_system]
+    owners = [*_iter_certificates(files.family, host), *_iter_listeners(files.family, host)]
+    patterns = [*rotation.settings.leave_out, *host.settings.leave_out]
+    return users + [_apply_leave_out(user, patterns) for user in owners]
+
+
+def _apply_leave_out(user: User, patterns: Sequence[str]) -> User:
+    if is_matched(user.place, user.subject, patterns):
+        return replace(user, handling=Handling.LEFT_OUT, note="")
+    return user
+
+
+def _describe_ca_file(files: CaFiles, file: File, host: Host) -> User:
+    has_only_crls = not set(files.list_old(file)).intersection(file.certificates)
+    kind = Kind.SYSTEM if file.is_system else Kind.CRL_FILE if has_only_crls else Kind.CA_FILE
+    user = User(kind, host.name, file.path, Handling.HANDLED, "", services=file.services)
+    keeper = files.find_keeper(file)
+    if keeper is Keeper.LEFT_OUT:
+        return replace(user, handling=Handling.LEFT_OUT)
+    if keeper is Keeper.NOBODY and files.can_follow(file):
+        return replace(user, handling=Handling.OPEN, note="lacks the new root", remedy=Remedy.FILES)
+    if keeper is Keeper.NOBODY:
+        return replace(user, handling=Handling.OPEN, note="lacks the new root, and the run cannot add it")
+    notes = {Keeper.TRUST_ROLE: "trust store", Keeper.THIS_RUN: "updated", Keeper.ALREADY_DONE: "has the new root"}
+    return replace(user, note=notes[keeper])
+
+
+def _iter_certificates(family: Family, host: Host) -> Iterator[User]:
+    for file in host.found.files:
+        # With its key, an intermediate is a certificate of this host.
+        owned = [pem for pem in file.certificates if not is_ca(pem) or (file.has_key and pem == file.certificates[0])]
+        chains = ([pem, *file.certificates] for pem in owned if not is_root(pem))
+        if any(family.needs_old_root(chain) and not is_expired(chain[0]) for chain in chains):
+            yield _describe_renewed(Kind.CERTIFICATE, file.path, file.services, host)
+
+
+def _iter_listeners(family: Family, host: Host) -> Iterator[User]:
+    for listener in host.found.listeners:
+        services = [listener.service] if listener.service else []
+        if family.needs_old_root(listener.chain):
+            yield _describe_renewed(Kind.LISTENER, str(listener.port), services, host)
+        if listener.asks_clients:
+            yield User(Kind.VERIFIER, host.name, str(listener.port), Handling.HANDLED, "tested", services=services)
+
+
+def _describe_renewed(kind: Kind, subject: str, services: Sequence[str], host: Host) -> User:
+    if host.settings.has_renewal:
+        return User(kind, host.name, subject, Handling.HANDLED, "renewed", services=services)
+    return User(kind, host.name, subject, Handling.OPEN, "the host has no renewal", Remedy.RENEWAL, services)
+
+
+def _iter_signers(rotation: Rotation, cas: Sequence[Ca]) -> Iterator[User]:
+    by_tasks = rotation.has_activate_tasks
+    for ca in intermediates.list_old(rotation, cas):
+        user = User(Kind.INTERMEDIATE, ISSUER, ca.label, Handling.HANDLED, "replaced, with a new key")
+        if rotation.settings.replace_intermediates:
+            yield user
+        elif by_tasks:
+            yield replace(user, note="your activation tasks")
+        else:
+            yield replace(user, handling=Handling.OPEN, note="would go on signing", remedy=Remedy.INTERMEDIATES)
+    for root in (ca for ca in cas if ca.certificate in rotation.old_roots):
+        for role in root.pinned_roles:
+            user = User(Kind.ROLE, ROLE, f"{root.mount}/{role}", Handling.HANDLED, "your activation tasks")
+            command = shlex.join(["vault", "patch", f"{root.mount}/roles/{role}", "issuer_ref=default"])
+            fix = Fix(f"Let the role {user.subject} follow the default issuer:", command)
+            yield user if by_tasks else replace(user, handling=Handling.OPEN, note="names the old root", fix=fix)
+
+
+def _iter_issued(issued: Issued) -> Iterator[User]:
+    for name, expiry in issued.expiry_by_name.items():
+        yield User(Kind.ISSUED, ISSUED, name, Handling.OPEN, f"no host has it; valid until {expiry:%Y-%m-%d}")
+
+
+def list_retirement_blockers(rotation: Rotation, users: Sequence[User]) -> list[User]:
+    """Return the users with a certificate that would become invalid.
+
+    ca_rotation_leave_out does not count here: that a user has the new root does not mean that it can lose the old one.
+    """
+    holders = [user for user in users if user.kind in (Kind.CERTIFICATE, Kind.LISTENER, Kind.ISSUED)]
+    blockers = [user for user in holders if not is_matched(user.place, user.subject, rotation.settings.retire_without)]
+    return [
+        replace(user, handling=Handling.OPEN, note=user.note if user.kind is Kind.ISSUED else "") for user in blockers
+    ]

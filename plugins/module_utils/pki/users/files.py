@@ -1,0 +1,114 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the files that contain certificates or CRLs, by their content. Private keys are only noticed."""
+
+from __future__ import annotations
+
+import base64
+import os
+import re
+import stat
+import time
+from collections import deque
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+
+from ...base.text_files import decode_text, detect_encoding
+from .found import CERTIFICATE, CRL, File, to_pem
+
+MAX_DEPTH, MAX_ENTRIES, MAX_SECONDS = 8, 100_000, 30
+MAX_BYTES = 2**20
+"""The size of a file that the walk reads."""
+MAX_NAMED_BYTES = 16 * 2**20
+"""The size of a file that a service or a setting names. A CRL can be large."""
+
+BLOCK = re.compile(r"-----BEGIN (CERTIFICATE|TRUSTED CERTIFICATE|X509 CRL)-----([A-Za-z0-9+/=\s]+)-----END \1-----\n?")
+
+_CODE = (".py", ".pyc", ".pyi", ".so", ".a", ".h", ".js", ".map", ".ts", ".class", ".jar", ".gz", ".png", ".html")
+_KERNEL_FILES = ("/proc/", "/sys/", "/dev/")
+_JAVA_KEYSTORES = (b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce")
+_KEYSTORE_ENTRY = re.compile(rb"\x00\x05X\.509(....)", re.DOTALL)
+_DER_CERTIFICATE = re.compile(rb"\x30\x82..\x30(?:\x81.|\x82..)\xa0\x03\x02\x01", re.DOTALL)
+
+
+def read_bytes(path: str, max_bytes: int) -> bytes:
+    """Return the content of a regular file, or nothing for any other entry or a larger file. Raises OSError."""
+    if path.startswith(_KERNEL_FILES) or not stat.S_ISREG(os.lstat(path).st_mode):
+        return b""
+    # The owner of the directory can replace the file meanwhile.
+    with os.fdopen(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY), "rb") as file:
+        status = os.fstat(file.fileno())
+        is_readable = stat.S_ISREG(status.st_mode) and status.st_size <= max_bytes
+        return file.read(status.st_size) if is_readable else b""
+
+
+def normalize_block(block: re.Match[str]) -> str:
+    """Return a match of BLOCK as `to_pem` writes it, or "" if it is damaged."""
+    try:
+        der = base64.b64decode("".join(block[2].split()), validate=True)
+    except ValueError:
+        return ""
+    if block[1] == CRL:
+        return to_pem(der, CRL)
+    # The trust settings of a TRUSTED CERTIFICATE follow the certificate, whose length is in its header.
+    return to_pem(der[: 4 + int.from_bytes(der[2:4], "big")] if der.startswith(b"\x30\x82") else der)
+
+
+def describe(path: str, data: bytes) -> File | None:
+    """Return the certificates and the CRLs in a file's content, or None if it has neither."""
+    if _DER_CERTIFICATE.match(data):
+        return File(path, [to_pem(data)])
+    if data.startswith(_JAVA_KEYSTORES):
+        entries = [(match.end(), int.from_bytes(match[1], "big")) for match in _KEYSTORE_ENTRY.finditer(data)]
+        return File(path, [to_pem(data[start : start + size]) for start, size in entries])
+    is_utf8 = detect_encoding(data) == "utf-8"
+    if is_utf8 and b"-----BEGIN " not in data:
+        return None
+    text = decode_text(data)
+    # In JSON, a line break has two characters.
+    blocks = list(dict.fromkeys(map(normalize_block, BLOCK.finditer(text.replace("\\n", "\n")))))
+    certificates = [block for block in blocks if block.startswith(f"-----BEGIN {CERTIFICATE}")]
+    crls = [block for block in blocks if block.startswith(f"-----BEGIN {CRL}")]
+    if not certificates and not crls:
+        return None
+    return File(path, certificates, crls, "PRIVATE KEY-----" in text, is_utf8 and _is_plain_pem(text))
+
+
+def _is_plain_pem(text: str) -> bool:
+    """Tell a bundle from a configuration file that contains a certificate."""
+    blocks = list(BLOCK.finditer(text))
+    if not blocks:
+        return False
+    are_unindented = all(text[block.start() - 1 : block.start()] in ("", "\n") for block in blocks)
+    last_lines = text[blocks[-1].end() :].splitlines()
+    return are_unindented and all(line.startswith("#") or not line.strip() for line in last_lines)
+
+
+def walk(directories: Iterable[str], gaps: list[str]) -> Iterator[str]:
+    """Yield the regular files, the shallow ones first. Links and other file systems below a directory are skipped."""
+    deadline, count = time.monotonic() + MAX_SECONDS, 0
+    pending = deque((path, 1) for path in dict.fromkeys(map(os.path.realpath, directories)))
+    while pending:
+        directory, depth = pending.popleft()
+        if count > MAX_ENTRIES or time.monotonic() > deadline:
+            gaps.append(f"The search of the files reached its limit in {directory}.")
+            return
+        for entry in _list_entries(directory, gaps):
+            count += 1
+            with suppress(OSError):
+                if entry.is_file(follow_symlinks=False) and not entry.name.endswith(_CODE):
+                    yield entry.path
+                elif entry.is_dir(follow_symlinks=False) and depth < MAX_DEPTH and not os.path.ismount(entry.path):
+                    pending.append((entry.path, depth + 1))
+
+
+def _list_entries(directory: str, gaps: list[str]) -> list[os.DirEntry[str]]:
+    try:
+        with os.scandir(directory) as entries:
+            return [entry for entry, _number in zip(entries, range(MAX_ENTRIES + 1))]
+    except PermissionError:
+        gaps.append("Some files cannot be read without root.")
+    except OSError:
+        pass
+    return []

@@ -1,0 +1,137 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The result of the search on one host. It knows no CA: the controller checks the signatures.
+
+Certificates and CRLs are in PEM as `to_pem` writes it, so that equal text means the same object.
+"""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from ...base.untrusted import check_types
+
+CERTIFICATE, CRL = "CERTIFICATE", "X509 CRL"
+
+
+def to_pem(der: bytes, label: str = CERTIFICATE) -> str:
+    """Return a certificate or a CRL in PEM."""
+    text = base64.b64encode(der).decode()
+    lines = [text[start : start + 64] for start in range(0, len(text), 64)]
+    return "\n".join([f"-----BEGIN {label}-----", *lines, f"-----END {label}-----", ""])
+
+
+def to_der(pem: str) -> bytes:
+    """Return the content of a result of `to_pem`."""
+    return base64.b64decode("".join(pem.splitlines()[1:-1]))
+
+
+@dataclass
+class File:
+    """A file with certificates or CRLs.
+
+    Attributes:
+        path: its path without links.
+        certificates: of a large bundle, only those that may matter.
+        is_appendable: whether its reader would see a PEM block at its end.
+        is_system: whether it belongs to the system trust store.
+        is_ours: whether an agent of the collection or a recovery kit reads its CAs from it.
+        services: the running services that name it.
+    """
+
+    path: str
+    certificates: list[str] = field(default_factory=list)
+    crls: list[str] = field(default_factory=list)
+    has_key: bool = False
+    is_appendable: bool = False
+    is_system: bool = False
+    is_ours: bool = False
+    services: list[str] = field(default_factory=list)
+
+
+@dataclass
+class Listener:
+    """A TLS listener, or one of its virtual hosts.
+
+    Attributes:
+        address: where its own host can connect to it.
+        server_name: the name in the handshake, or "" for the default certificate.
+    """
+
+    address: str
+    port: int
+    service: str = ""
+    server_name: str = ""
+    chain: list[str] = field(default_factory=list)
+    asks_clients: bool = False
+
+
+@dataclass
+class Service:
+    """A running service.
+
+    Attributes:
+        name: its systemd unit, or else its program.
+        is_ours: whether it is Fluent Bit with the collection's configuration.
+        keeps_roots: whether its runtime reads the system's roots only once.
+        started_at: Unix time.
+    """
+
+    name: str
+    is_ours: bool = False
+    keeps_roots: bool = False
+    started_at: float = 0.0
+
+    @property
+    def is_unit(self) -> bool:
+        """Whether systemd can reload it."""
+        return self.name.endswith(".service")
+
+
+@dataclass
+class Found:
+    """The answer of a host.
+
+    Attributes:
+        system_bundle, anchors: the bundle of the system trust store, and its directory for custom roots.
+        system_changed_at: Unix time of the last change to that bundle.
+        real_paths: the path without links for each path of the request.
+        gaps: a sentence for each part of the host that was not searched.
+    """
+
+    files: list[File] = field(default_factory=list)
+    listeners: list[Listener] = field(default_factory=list)
+    services: list[Service] = field(default_factory=list)
+    system_bundle: str = ""
+    anchors: str = ""
+    system_changed_at: float = 0.0
+    real_paths: dict[str, str] = field(default_factory=dict)
+    gaps: list[str] = field(default_factory=list)
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the answer for a module's result."""
+        return asdict(self)
+
+    @classmethod
+    def from_dict(cls, answer: Mapping[str, Any]) -> Found:
+        """Parse the answer of a host. Raises DataError, LookupError and TypeError."""
+        check_types(answer, _SCHEMA)
+        parts = {"files": File, "listeners": Listener, "services": Service}
+        parsed = {name: [kind(**entry) for entry in answer[name]] for name, kind in parts.items()}
+        return cls(**{**answer, **parsed})
+
+
+_SCHEMA = {
+    "files": [{"path": str, "certificates": [str], "crls": [str], "services": [str]}],
+    "listeners": [{"address": str, "port": int, "service": str, "server_name": str, "chain": [str]}],
+    "services": [{"name": str, "started_at": float}],
+    "system_bundle": str,
+    "anchors": str,
+    "system_changed_at": float,
+    "real_paths": {str: str},
+    "gaps": [str],
+}

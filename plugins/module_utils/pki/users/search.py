@@ -1,0 +1,140 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Search this host for everything that may depend on a CA. This changes nothing, and uses only the standard library."""
+
+from __future__ import annotations
+
+import base64
+import glob
+import os
+import re
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Optional
+
+from ...proc.procfs import Proc
+from ..system_store import SystemStore
+from . import files, listeners
+from .found import File, Found, to_der
+from .services import Running, find_services
+
+AGENT_DIRECTORY = "/etc/custodes"
+
+_LARGE_BUNDLE = 30
+"""A file with more certificates is taken for a copy of the public roots."""
+_MAX_RESULT_BYTES = 24 * 2**20
+_GENERATED = ("/etc/pki/ca-trust/extracted/", "/var/lib/ca-certificates/", "/etc/ssl/certs/java/")
+_PACKAGED = "/usr/share/ca-certificates/"
+_ENCRYPTED = (".p12", ".pfx")
+_CA_OPTION = re.compile(r'"\w*ca_cert": *"(/[^"\\]+)"')
+
+
+@dataclass(frozen=True)
+class Request:
+    """The scope of a search.
+
+    Attributes:
+        paths: files that the operator's settings name.
+        subjects: those of the known roots, in DER and then Base64.
+        left_out: patterns of the ports that are not contacted.
+    """
+
+    directories: Sequence[str]
+    paths: Sequence[str]
+    subjects: Sequence[str]
+    left_out: Sequence[str]
+
+
+def search(request: Request, store: Optional[SystemStore], proc: Proc) -> Found:
+    """Return the files, the listeners and the services of this host."""
+    found = Found(real_paths={path: os.path.realpath(path) for path in request.paths})
+    named = set(found.real_paths.values())
+    if store:
+        found.system_bundle, found.anchors = os.path.realpath(store.bundle), os.path.realpath(store.anchors)
+        named.update([found.system_bundle, *files.walk([found.anchors], found.gaps)])
+        with suppress(OSError):
+            found.system_changed_at = os.stat(store.bundle).st_mtime
+    ports = listeners.list_ports(proc, request.left_out, found.gaps)
+    running = find_services(proc, (port.pid for port in ports), found.gaps)
+    ours = _list_our_files(running)
+    named.update(ours, *(one.files for one in running))
+    for file in _read_files(named, files.walk(request.directories, found.gaps), found):
+        file.is_system = _is_system(file.path, found)
+        file.is_ours = file.path in ours or os.path.basename(file.path).startswith("custodes-ca-")
+        file.services = [one.service.name for one in running if file.path in one.files]
+        found.files.append(file)
+    found.files = _select(found.files, [base64.b64decode(subject) for subject in request.subjects], found.gaps)
+    found.services = [one.service for one in running]
+    service_by_pid = {pid: one.service.name for one in running for pid in one.pids}
+    services = {port: service_by_pid.get(port.pid, "") for port in ports}
+    certificates = {name: _list_certificates(found.files, name) for name in set(services.values())}
+    found.listeners = listeners.contact(services, certificates, found.gaps)
+    found.gaps = list(dict.fromkeys(found.gaps))
+    return found
+
+
+def _list_our_files(running: Iterable[Running]) -> set[str]:
+    """Return the files from which the agents and Fluent Bit read CAs."""
+    paths = glob.glob(f"{AGENT_DIRECTORY}/*.pem")
+    for config in glob.glob(f"{AGENT_DIRECTORY}/*.json"):
+        with suppress(OSError):
+            paths += _CA_OPTION.findall(os.fsdecode(files.read_bytes(config, files.MAX_BYTES)))
+    paths += [path for one in running if one.service.is_ours for path in one.files]
+    return set(map(os.path.realpath, paths))
+
+
+def _read_files(named: set[str], walked: Iterable[str], found: Found) -> list[File]:
+    limits = dict.fromkeys(sorted(named), files.MAX_NAMED_BYTES)
+    described = []
+
+    def read(path: str, max_bytes: int) -> None:
+        # The distribution's own roots are in the bundle too.
+        if path.startswith(f"{_PACKAGED}mozilla/"):
+            return
+        if path.endswith(_ENCRYPTED) and path not in found.real_paths.values():
+            found.gaps.append(f"{path} was not read, because such a keystore is encrypted.")
+        try:
+            described.append(files.describe(path, files.read_bytes(path, max_bytes)))
+        except PermissionError:
+            found.gaps.append("Some files cannot be read without root.")
+        except OSError:
+            pass
+
+    for path, max_bytes in limits.items():
+        read(path, max_bytes)
+    for path in walked:
+        if path not in limits:
+            read(path, files.MAX_BYTES)
+    return list(filter(None, described))
+
+
+def _is_system(path: str, found: Found) -> bool:
+    directories = (*_GENERATED, _PACKAGED, *([f"{found.anchors}/"] if found.anchors else []))
+    return path == found.system_bundle or path.startswith(directories)
+
+
+def _select(candidates: Sequence[File], subjects: Sequence[bytes], gaps: list[str]) -> list[File]:
+    """Leave out the public roots, of which a host has hundreds of copies."""
+    small = [file for file in candidates if len(file.certificates) <= _LARGE_BUNDLE]
+    private = {pem for file in small if not file.path.startswith(_GENERATED) for pem in file.certificates}
+    selected, size = [], 0
+    for file in candidates:
+        file.certificates = [pem for pem in file.certificates if pem in private or _mentions(pem, subjects)]
+        size += sum(map(len, [*file.certificates, *file.crls]))
+        if size > _MAX_RESULT_BYTES:
+            gaps.append(f"The host has too many certificates. The list ends before {file.path}.")
+            break
+        if file.certificates or file.crls:
+            selected.append(file)
+    return selected
+
+
+def _mentions(pem: str, subjects: Sequence[bytes]) -> bool:
+    der = to_der(pem)
+    return any(subject in der for subject in subjects)
+
+
+def _list_certificates(candidates: Iterable[File], service: str) -> list[str]:
+    return [pem for file in candidates if service in file.services for pem in file.certificates[:1]]

@@ -1,0 +1,137 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the running services, and the files that their command lines, environments and configurations name."""
+
+from __future__ import annotations
+
+import glob
+import os
+import re
+import time
+from collections import deque
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from itertools import islice
+
+from ...proc.procfs import Proc, parse_unit
+from .files import read_bytes, walk
+from .found import Service
+
+MAX_FILES = 500
+"""The configuration files of one service that are read."""
+
+_MAX_COMMANDS, _MAX_CONFIG_BYTES = 10, 256 * 1024
+_WORD = re.compile(r"[\w@%+~./*-]+")
+_COMMENT = re.compile(r"(?m)^\s*(?:#|;|//).*")
+_PEM_SUFFIXES = (".pem", ".crt", ".cer", ".crl", ".cert", ".der", ".jks", ".p12", ".pfx")
+_CONFIG_SUFFIXES = (".conf", ".cfg", ".cnf", ".ini", ".yml", ".yaml", ".json", ".hcl", ".toml", ".properties", ".env")
+_TLS_DIRECTORY = re.compile(r"cert|ssl|tls|pki|crl|\bca\b")
+_FLUENT_BIT_CONFIGS = ("custodes.yaml", "custodes.conf")
+_GO_BUILD_ID = re.compile(rb"Go\x00\x00|Go build ID")
+
+
+@dataclass
+class Running:
+    """A service with its processes, the first of which is the oldest."""
+
+    service: Service
+    pids: list[str] = field(default_factory=list)
+    files: set[str] = field(default_factory=set)
+
+
+def find_services(proc: Proc, listening: Iterable[str], gaps: list[str]) -> list[Running]:
+    """Return the system services, and the programs of the processes in `listening` that belong to none."""
+    init, ours, others = proc.read_cgroup("1"), proc.ancestry(), set(listening)
+    by_name: dict[str, Running] = {}
+    for pid in proc.pids():
+        with suppress(OSError):
+            if proc.find_container(pid):
+                gaps.append("Containers were not searched.")
+                continue
+            unit = parse_unit(proc.read_cgroup(pid), init)
+            if pid in others or (unit and pid not in ours):
+                name = unit or proc.read_name(pid)
+                by_name.setdefault(name, Running(Service(name))).pids.append(pid)
+    for running in by_name.values():
+        with suppress(OSError):
+            _inspect(proc, running)
+    return list(by_name.values())
+
+
+def _inspect(proc: Proc, running: Running) -> None:
+    service, first = running.service, running.pids[0]
+    program = proc.read_name(first)
+    # The directory of systemd has the settings of all other services.
+    if program.startswith("systemd"):
+        return
+    arguments: set[str] = set()
+    environment: set[str] = set()
+    for pid in running.pids[:_MAX_COMMANDS]:
+        with suppress(OSError):
+            directory = proc.read_link(f"{pid}/cwd")
+            arguments.update(_find_paths(os.fsdecode(proc.read_command(pid)), [directory], _CONFIG_SUFFIXES))
+            environment.update(_find_paths(os.fsdecode(proc.read_command(pid, "environ")), [], ()))
+            service.keeps_roots |= _keeps_roots(proc, pid)
+    service.started_at = max(time.time() - proc.read_age(first), 0.0)
+    service.is_ours = any(os.path.basename(path) in _FLUENT_BIT_CONFIGS for path in arguments)
+    names = {program, re.split(r"[@.]", service.name)[0], re.split(r"[@.-]", service.name)[0]} - {""}
+    usual = [f"/etc/{name}{suffix}" for name in sorted(names) for suffix in ("", ".d", ".conf")]
+    given = [path for path in sorted(arguments) if path.startswith("/etc/") or path.endswith((".d", *_CONFIG_SUFFIXES))]
+    named = arguments | environment | _read_configurations(given if service.is_ours else [*given, *usual])
+    running.files = {os.path.realpath(file) for path in named for file in _expand(path)}
+
+
+def _keeps_roots(proc: Proc, pid: str) -> bool:
+    """Go and Java read the system's roots at the first connection, and never again."""
+    return proc.read_name(pid) == "java" or bool(_GO_BUILD_ID.search(proc.read(f"{pid}/exe", 8192)))
+
+
+def _read_configurations(starts: list[str]) -> set[str]:
+    """Return the paths in these files and directories, and in the configuration files that they include."""
+    directories = [path for path in starts if os.path.isdir(path)]
+    pending = deque([*filter(os.path.isfile, starts), *islice(walk(directories, []), MAX_FILES)])
+    read: set[str] = set()
+    named: set[str] = set()
+    while pending and len(read) < MAX_FILES:
+        file = os.path.realpath(pending.popleft())
+        if file in read:
+            continue
+        read.add(file)
+        with suppress(OSError):
+            text = _COMMENT.sub("", os.fsdecode(read_bytes(file, _MAX_CONFIG_BYTES)))
+            if "\0" in text or "-----BEGIN " in text[:1024]:
+                continue
+            # HAProxy's ca-base makes a name relative to a directory that the file names.
+            bases = [os.path.dirname(file), *directories, *filter(_is_tls_directory, _find_paths(text, [], ()))]
+            paths = set(_find_paths(text, bases, ()))
+            pending += [path for path in paths - named if path.endswith(_CONFIG_SUFFIXES)]
+            named |= paths
+    return named
+
+
+def _find_paths(text: str, bases: list[str], more_suffixes: tuple[str, ...]) -> Iterator[str]:
+    """Yield the existing paths in a text. A relative one counts only with the suffix of a certificate file."""
+    for word in set(_WORD.findall(text)):
+        if word.startswith("/") and not word.startswith("//"):
+            candidates = [word]
+        elif word.endswith((*_PEM_SUFFIXES, *more_suffixes)):
+            candidates = [os.path.join(base, word) for base in bases]
+        else:
+            continue
+        for path in candidates:
+            is_pattern = "*" in os.path.basename(path) and "*" not in os.path.dirname(path)
+            yield from islice(glob.iglob(path), MAX_FILES) if is_pattern else filter(os.path.exists, [path])
+
+
+def _is_tls_directory(path: str) -> bool:
+    return bool(_TLS_DIRECTORY.search(os.path.basename(path.rstrip("/")))) and os.path.isdir(path)
+
+
+def _expand(path: str) -> list[str]:
+    """Return a file, or the files in a directory of certificates."""
+    if _is_tls_directory(path):
+        with suppress(OSError):
+            return [os.path.join(path, name) for name in sorted(os.listdir(path))[:MAX_FILES]]
+    return [path] if os.path.isfile(path) else []

@@ -1,0 +1,184 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps of a root rotation on the controller. They read the registered results of the hosts."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import (
+    finishing,
+    hosts,
+    planning,
+    servers,
+    signing,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.answers import TIMEOUT
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.issued import Issued
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.result import Evidence, build_result
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.signing import Stage
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, Rotation
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import User, list_users
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.vault_cas import VaultCas
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.verifiers import Finding
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Listener
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.handshake import Connect
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Report
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import record_ca_files
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import prompts, reports
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_hosts import Result, load_host
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_input import describe_controller
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import route_to_listener
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import get_start_warnings
+
+NO_HOSTS = "!all"
+FIRST_SEARCH, LAST_SEARCH = "__ca_rotation_search", "__ca_rotation_last_search"
+_TRUSTED, _RENEWED, _SIGNED = "__ca_rotation_trusted", "__ca_rotation_renewed", "__ca_rotation_signed"
+_SCAN_FIELDS = ("name", "anchor", "anchors", "checked_at", "reason")
+"""Every host gets the scan, so it has only the fields that the trust role reads."""
+
+
+class _Screen:
+    """See `run.Terminal`."""
+
+    def show(self, report: Report) -> None:
+        reports.show(report)
+
+    def show_result(self, report: Report) -> None:
+        for line in render_brief(report):
+            Display().display(line.text, color=line.color)
+
+    def warn(self, text: str) -> None:
+        Display().warning(escape_message(text))
+
+    def ask(self, question: str) -> str | None:
+        answer = prompts.ask(question, False)
+        return answer if answer is None else answer.strip().lower()
+
+
+class ControllerSteps:
+    """Each public method is a step, and raises CustodesError. `ca_cert` is the operator's CA file for Vault."""
+
+    def __init__(
+        self, rotation: Rotation, vault: VaultCas | None, task_vars: Mapping[str, Any], kit: Path, ca_cert: str
+    ) -> None:
+        self._rotation, self._vault, self._variables = rotation, vault, task_vars
+        self._kit, self._ca_cert = kit, ca_cert
+
+    def _get(self, host: str, name: str) -> Mapping[str, Any]:
+        return self._variables["hostvars"][host].get(name) or {}
+
+    def _open(self, search: str = FIRST_SEARCH) -> Run:
+        answers = {name: self._get(name, search) for name in self._rotation.hosts}
+        searched: list[Host] = [load_host(name, answer) for name, answer in answers.items() if "found" in answer]
+        sources = [self._ca_cert, *(path for host in searched for path in host.settings.sources)]
+
+        def route(host: str, listener: Listener) -> Connect:
+            return route_to_listener(self._variables["hostvars"][host], (listener.address, listener.port), TIMEOUT)
+
+        inventories, check_mode = reports.list_inventories(self._variables), bool(self._variables["ansible_check_mode"])
+        controller = describe_controller(self._kit, sources)
+        return Run(self._rotation, searched, controller, self._vault, _Screen(), route, inventories, check_mode)
+
+    def begin(self) -> Result:
+        """Read the roots."""
+        planning.begin(self._rotation, self._vault)
+        return {"rotation": self._rotation.to_dict(), "plays": {"search": self._rotation.hosts or NO_HOSTS}}
+
+    def plan(self) -> Result:
+        """Show the users of the old root, prepare the new CAs, and select the hosts of the next plays."""
+        run, rotation = self._open(), self._rotation
+        is_changed = planning.plan(run)
+        # In check mode, Vault does not create the new root.
+        prepared = run.hosts if rotation.new_root and rotation.settings.new else []
+        plays = {"trust": [host.name for host in prepared]}
+        if not run.check_mode:
+            self._record_kit(run)
+            renewing = [host.name for host in run.hosts if hosts.needs_reissue(rotation, host)]
+            plays |= {"controller": ["localhost"], "renew": renewing, "search_again": rotation.hosts}
+        return {
+            "changed": is_changed,
+            "rotation": rotation.to_dict(),
+            "plays": {name: selected or NO_HOSTS for name, selected in plays.items()},
+            "trust": {host.name: hosts.plan_trust(rotation, host) for host in prepared},
+            "needs_old_root": hosts.needs_old_root(rotation),
+        }
+
+    def _record_kit(self, run: Run) -> None:
+        if names := [os.path.basename(file.path) for file in run.controller.found.files if file.is_ours]:
+            record_ca_files(self._kit, names)
+
+    def sign(self) -> Result:
+        """Prove that the servers accept the new root, and activate it."""
+        run = self._open()
+        self._require_trust(run)
+        findings = signing.check_verifiers(run, Stage.TRUSTED)
+        accepted_old = [finding.server.label for finding in findings if finding.accepts_old]
+        return {"changed": signing.activate(run), "accepted_old": accepted_old}
+
+    def _require_trust(self, run: Run) -> None:
+        roots = {host: self._get(host, _TRUSTED).get("root") for host in self._rotation.hosts}
+        signing.require_trust(run, [host for host, root in roots.items() if root == self._rotation.new_root])
+
+    def check_signing(self) -> Result:
+        """Check the certificates that the CA issues now."""
+        signing.check_signing(self._open())
+        return {}
+
+    def check_batch(self) -> Result:
+        """Check the servers of the batch. After the first batch, repeat the proof."""
+        run = self._open()
+        batch, renewing = (to_plain(self._variables[name]) for name in ("ansible_play_batch", "ansible_play_hosts_all"))
+        answers = {host: to_plain(self._get(host, _RENEWED)["listeners"]) for host in batch}
+        signing.check_batch(run, {host: [Listener(**one) for one in answer] for host, answer in answers.items()})
+        if renewing[0] in batch and renewing[-1] not in batch:
+            signing.check_verifiers(run, Stage.FIRST_BATCH, to_plain(self._get("localhost", _SIGNED)["accepted_old"]))
+        return {}
+
+    def verify(self) -> Result:
+        """Check every server. Then show the result, or retire the old root in Vault."""
+        run, rotation = self._open(LAST_SEARCH), self._rotation
+        servers.require_listed(rotation)
+        findings = signing.check_verifiers(run, Stage.REISSUED)
+        cas = run.read_cas()
+        users = run.find_users(cas)[0]
+        finishing.require_moved(run, users)
+        if not rotation.retires:
+            self._show_result(run, users, findings)
+            return {"is_retired": False, "plays": {}}
+        finishing.require_unneeded(run, users)
+        is_changed = finishing.retire(run, cas)
+        # The old root may have signed until now.
+        scan = servers.require_listed(rotation) or servers.scan_found(rotation, run.hosts)
+        return {
+            "changed": is_changed,
+            "is_retired": True,
+            "plays": {"remove": rotation.hosts or NO_HOSTS, "controller": "localhost"},
+            "scan": [{name: entry.get(name) for name in _SCAN_FIELDS} for entry in scan],
+        }
+
+    def finish(self) -> Result:
+        """After the hosts have removed the old root, check every server again, and show the result."""
+        run = self._open(LAST_SEARCH)
+        servers.require_listed(self._rotation)
+        findings = signing.check_verifiers(run, Stage.REISSUED)
+        is_changed = run.update_controller(removes_old=True)
+        self._record_kit(run)
+        self._show_result(run, list_users(self._rotation, run.places, [], Issued({}, 0)), findings)
+        return {"changed": is_changed}
+
+    def _show_result(self, run: Run, users: list[User], findings: list[Finding]) -> None:
+        units = [
+            str(unit) for host in self._rotation.hosts for unit in self._get(host, _TRUSTED).get("not_reloaded", ())
+        ]
+        notices = get_start_warnings(self._variables)
+        run.terminal.show_result(build_result(run, Evidence(users, findings, units, notices)))
