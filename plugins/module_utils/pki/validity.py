@@ -1,26 +1,32 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the dates of certificates and CRLs without `cryptography`, which the snapshot agent lacks. Source: RFC 5280.
+"""Read the dates and limits of certificates and CRLs without `cryptography`, which the snapshot agent lacks.
 
-Nothing is verified. All times are Unix times. Every function raises ValueError for invalid data.
+Source: RFC 5280. Nothing is verified. All times are Unix times. Every function raises ValueError for invalid data.
 """
 
 from __future__ import annotations
 
 import base64
-import math
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from datetime import datetime, timezone
 from itertools import islice
 from typing import NamedTuple
 
-MAX_CHAIN = 64
 _INTEGER, _UTC_TIME, _GENERALIZED_TIME, _SEQUENCE, _VERSION = 0x02, 0x17, 0x18, 0x30, 0xA0
 _CRL_EXTENSIONS = 0xA0
 _CRL_NUMBER = bytes.fromhex("551d14")
 """The object identifier 2.5.29.20."""
+_COMMON_NAME = bytes.fromhex("550403")
+_SUBJECT_KEY_ID = bytes.fromhex("551d0e")
+_ALTERNATIVE_NAMES = bytes.fromhex("551d11")
+_BASIC_CONSTRAINTS = bytes.fromhex("551d13")
+_NAME_CONSTRAINTS = bytes.fromhex("551d1e")
+_AUTHORITY_KEY_ID = bytes.fromhex("551d23")
+_EXTENDED_KEY_USAGE = bytes.fromhex("551d25")
+_CERTIFICATE_EXTENSIONS, _KEY_IDENTIFIER, _DNS_NAME, _PERMITTED, _EXCLUDED = 0xA3, 0x80, 0x82, 0xA0, 0xA1
 
 
 class _Element(NamedTuple):
@@ -28,31 +34,82 @@ class _Element(NamedTuple):
     content: bytes
 
 
-class _Certificate(NamedTuple):
+class Certificate(NamedTuple):
+    """The fields of a certificate that decide whether a client accepts a chain.
+
+    Attributes:
+        serial: the serial number as Vault writes it.
+        key_id, parent_key_id: the subject's and the authority's key identifier, or empty.
+        path_length: the number of intermediates that may follow, or None if it is unlimited.
+        dns_names, permitted_domains, excluded_domains: the alternative names and name constraints, in lower case.
+        purposes: the encoded object identifiers of the extended key usage.
+    """
+
+    der: bytes
+    serial: str
     subject: bytes
     issuer: bytes
+    common_name: str
+    public_key: bytes
+    key_id: bytes
+    parent_key_id: bytes
+    not_before: float
     not_after: float
+    path_length: int | None
+    dns_names: tuple[str, ...]
+    permitted_domains: tuple[str, ...]
+    excluded_domains: tuple[str, ...]
+    purposes: tuple[bytes, ...]
+
+    @property
+    def is_root(self) -> bool:
+        """Whether the certificate names itself as its parent."""
+        return self.is_parent_of(self)
+
+    def is_parent_of(self, child: Certificate) -> bool:
+        """Return whether `child` names this CA. The roots of a rotation can have the same subject."""
+        has_other_key = bool(self.key_id and child.parent_key_id) and self.key_id != child.parent_key_id
+        return self.subject == child.issuer and not has_other_key
+
+    def is_same_ca(self, other: Certificate) -> bool:
+        """Return whether both have one subject and one key, as after a renewal or a cross-signature."""
+        return self.subject == other.subject and self.public_key == other.public_key
 
 
-def read_expiry(pem: str, chain: Sequence[str] = ()) -> float:
-    """Return the time at which a certificate or one of its parents in `chain` expires.
+def parse_certificate(pem: str) -> Certificate:
+    """Return the fields of a certificate."""
+    der = _decode(pem)
+    serial, _algorithm, issuer, validity, subject, public_key = _read_signed_fields(der, _VERSION, 6)
+    not_before, not_after = islice(_iter_elements(validity.content), 2)
+    extensions = _read_extensions(der, _CERTIFICATE_EXTENSIONS)
 
-    A renewed or cross-signed parent has several certificates. A client needs only one path, so the longest counts.
-    """
-    parents = [_parse_certificate(one) for one in chain[:MAX_CHAIN]]
-    ends: dict[bytes, float] = {}
-    # Each round passes the dates one level down.
-    for _round in parents:
-        known, ends = ends, {}
-        for parent in parents:
-            ends[parent.subject] = max(_get_end(parent, known), ends.get(parent.subject, -math.inf))
-    return _get_end(_parse_certificate(pem), ends)
+    def read_fields(identifier: bytes) -> list[_Element]:
+        return list(_iter_elements(extensions.get(identifier, b"")))
+
+    path_length = dict(read_fields(_BASIC_CONSTRAINTS)).get(_INTEGER)
+    constraints = dict(read_fields(_NAME_CONSTRAINTS))
+    return Certificate(
+        der=der,
+        serial=serial.content.lstrip(b"\0").hex(":") or "00",
+        subject=subject.content,
+        issuer=issuer.content,
+        common_name=_read_common_name(subject.content),
+        public_key=public_key.content,
+        key_id=extensions.get(_SUBJECT_KEY_ID, b""),
+        parent_key_id=dict(read_fields(_AUTHORITY_KEY_ID)).get(_KEY_IDENTIFIER, b""),
+        not_before=_parse_time(not_before),
+        not_after=_parse_time(not_after),
+        path_length=None if path_length is None else int.from_bytes(path_length, "big"),
+        dns_names=_read_dns_names(extensions.get(_ALTERNATIVE_NAMES, b"")),
+        permitted_domains=_read_subtrees(constraints.get(_PERMITTED, b"")),
+        excluded_domains=_read_subtrees(constraints.get(_EXCLUDED, b"")),
+        purposes=tuple(purpose.content for purpose in read_fields(_EXTENDED_KEY_USAGE)),
+    )
 
 
-def _get_end(certificate: _Certificate, ends: dict[bytes, float]) -> float:
-    if certificate.subject == certificate.issuer:
-        return certificate.not_after
-    return min(certificate.not_after, ends.get(certificate.issuer, math.inf))
+def read_expiry(pem: str) -> float:
+    """Return the time at which a certificate expires."""
+    return parse_certificate(pem).not_after
 
 
 def read_crl_updates(start: bytes) -> tuple[float, float]:
@@ -63,23 +120,45 @@ def read_crl_updates(start: bytes) -> tuple[float, float]:
 
 def read_crl_number(pem: str) -> int:
     """Return the number that the issuer raises with each new CRL."""
-    fields = dict(_iter_elements(_open_sequence(_open_sequence(_decode(pem)))))
-    for extension in _iter_elements(_open_sequence(fields.get(_CRL_EXTENSIONS, b""))):
-        identifier, *_critical, value = _iter_elements(extension.content)
-        if identifier.content == _CRL_NUMBER:
-            (number,) = _iter_elements(value.content)
-            return int.from_bytes(number.content, "big")
-    raise ValueError("the CRL has no number")
+    extensions = _read_extensions(_decode(pem), _CRL_EXTENSIONS)
+    if _CRL_NUMBER not in extensions:
+        raise ValueError("the CRL has no number")
+    return int.from_bytes(extensions[_CRL_NUMBER], "big")
 
 
 def _decode(pem: str) -> bytes:
     return base64.b64decode(re.sub(r"-----[A-Z0-9 ]+-----", "", pem))
 
 
-def _parse_certificate(pem: str) -> _Certificate:
-    _serial, _algorithm, issuer, validity, subject = _read_signed_fields(_decode(pem), _VERSION, 5)
-    _not_before, not_after = islice(_iter_elements(validity.content), 2)
-    return _Certificate(subject.content, issuer.content, _parse_time(not_after))
+def _read_extensions(der: bytes, tag: int) -> dict[bytes, bytes]:
+    """Return the content of each extension's outer element, by object identifier."""
+    fields = dict(_iter_elements(_open_sequence(_open_sequence(der))))
+    if tag not in fields:
+        return {}
+    extensions = {}
+    for extension in _iter_elements(_open_sequence(fields[tag])):
+        identifier, *_critical, value = _iter_elements(extension.content)
+        # A private extension need not contain DER.
+        outer = next(_iter_elements(value.content), None)
+        extensions[identifier.content] = outer.content if outer else b""
+    return extensions
+
+
+def _read_common_name(name: bytes) -> str:
+    for part in _iter_elements(name):
+        for attribute in _iter_elements(part.content):
+            identifier, value = _iter_elements(attribute.content)
+            if identifier.content == _COMMON_NAME:
+                return value.content.decode(errors="replace")
+    return ""
+
+
+def _read_dns_names(names: bytes) -> tuple[str, ...]:
+    return tuple(name.content.decode("latin-1").lower() for name in _iter_elements(names) if name.tag == _DNS_NAME)
+
+
+def _read_subtrees(subtrees: bytes) -> tuple[str, ...]:
+    return tuple(domain for subtree in _iter_elements(subtrees) for domain in _read_dns_names(subtree.content))
 
 
 def _read_signed_fields(der: bytes, version_tag: int, count: int) -> list[_Element]:

@@ -163,7 +163,7 @@ groups:
       severity: warning
     annotations:
       summary: The issuer {{ $labels.issuer }} of {{ $labels.mount }} {{ if lt $value 0.0 }}can no longer serve its roles.{{ else }}can serve its roles for only {{ $value | humanizeDuration }}.{{ end }}
-      description: After that time, a new certificate{{ with $labels.role }} of the role {{ . }}{{ end }} would outlive the issuer or its chain. Vault refuses it, or it is valid for less time than the role promises.
+      description: After that time, a new certificate{{ with $labels.role }} of the role {{ . }}{{ end }} would outlive the issuer or its chain. Vault refuses it, or it is valid for less time than the role promises. If the time has passed, assess_vault names the cause, which can also be a missing or revoked issuer, or a chain that clients reject.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-issuer-expiring.md
   - alert: VaultPkiIssuerExpiring
     expr: (vault_pki_issuer_usable_until_timestamp_seconds{behavior="err"} or vault_pki_issuer_expiry_timestamp_seconds) - time() < (7 * 86400)
@@ -172,7 +172,7 @@ groups:
       severity: critical
     annotations:
       summary: The issuer {{ $labels.issuer }} of {{ $labels.mount }} {{ if lt $value 0.0 }}can no longer serve its roles.{{ else }}can serve its roles for only {{ $value | humanizeDuration }}.{{ end }}
-      description: After that time, clients{{ with $labels.role }} of the role {{ . }}{{ end }} cannot renew their certificates, or get certificates that expire with the issuer's chain.
+      description: After that time, clients{{ with $labels.role }} of the role {{ . }}{{ end }} cannot renew their certificates, or get certificates that expire with the issuer's chain. If the time has passed, assess_vault names the cause, which can also be a missing or revoked issuer, or a chain that clients reject.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-issuer-expiring.md
   - alert: VaultPkiCrlExpiring
     expr: vault_pki_crl_next_update_timestamp_seconds - time() < (2 * 86400) and vault_pki_crl_overdue == 1
@@ -180,7 +180,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: The CRL of the issuer {{ $labels.issuer }} of {{ $labels.mount }} {{ if lt $value 0.0 }}has expired.{{ else }}expires in {{ $value | humanizeDuration }}.{{ end }}
+      summary: The CRL of the issuer {{ $labels.issuer }} of {{ $labels.mount }} {{ if lt $value 0.0 }}has expired or is missing.{{ else }}expires in {{ $value | humanizeDuration }}.{{ end }}
       description: Vault also serves an expired CRL. A client that checks it rejects every certificate of this issuer.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-crl-expiring.md
   - alert: VaultPkiNotSeen

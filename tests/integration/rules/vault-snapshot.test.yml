@@ -299,7 +299,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, mount: pki/, issuer: ca}
             exp_annotations:
-              summary: The CRL of the issuer ca of pki/ has expired.
+              summary: The CRL of the issuer ca of pki/ has expired or is missing.
               description: Vault also serves an expired CRL. A client that checks it rejects every certificate of this issuer.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-pki-crl-expiring.md
 

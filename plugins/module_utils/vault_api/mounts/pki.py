@@ -80,6 +80,7 @@ def list_permissions(mounts: PkiMounts) -> dict[str, str]:
         permissions[f"{namespace}sys/namespaces/"] = "list"
     for path in filter(_is_literal, mounts.paths):
         permissions[f"{path}roles/"] = "list"
+        permissions[f"{path}certs/"] = "list"
         for readable in (f"{path}roles/+", f"{path}issuer/+", f"{path}config/crl", get_tune_path(mounts, path)):
             permissions[readable] = "read"
     return permissions

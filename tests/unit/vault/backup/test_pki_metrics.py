@@ -10,7 +10,7 @@ import threading
 from datetime import timedelta
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.validity import read_crl_updates, read_expiry
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.validity import read_crl_updates
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ed25519
@@ -60,6 +60,7 @@ def site(world, monkeypatch):  # noqa: F811
     monkeypatch.setattr(pki_metrics, "TIME_LIMIT", 600)
     for path, data in DATA.items():
         world.vault.on("GET", path, {"data": data})
+    world.vault.on("GET", "pki/cert/ca_chain", {"data": {}})
     world.vault.on("GET", CRL, crl()).on("GET", "sys/auth", {"data": {}})
     return world
 
@@ -86,8 +87,11 @@ def read(site, metric, labels=""):
         ([("middle", "root", 60), ("root", "middle", 40)], 40),
     ],
 )
-def test_the_longest_path_of_a_chain_counts(chain, days):
-    assert to_days(read_expiry(certificate("ca", "middle", 100), [certificate(*one) for one in chain])) == days
+def test_the_longest_path_of_a_chain_counts(site, chain, days):
+    parents = [certificate(*one) for one in chain]
+    change(site, "pki/issuer/id", certificate=certificate("ca", "middle", 100), ca_chain=parents)
+    site.run()
+    assert list(map(to_days, read(site, "issuer_expiry"))) == [days]
 
 
 def test_the_start_of_a_crl_is_enough_and_less_is_refused():

@@ -282,7 +282,8 @@ rules:
         serve its roles for only {{ $value | humanizeDuration }}.{{ end }}
       description: >-
         After that time, a new certificate{{ with $labels.role }} of the role {{ . }}{{ end }} would outlive the issuer or its chain.
-        Vault refuses it, or it is valid for less time than the role promises.
+        Vault refuses it, or it is valid for less time than the role promises. If the time has passed, assess_vault names the
+        cause, which can also be a missing or revoked issuer, or a chain that clients reject.
     threshold: {type: duration, default: 30d, meaning: remaining time}
     per: [mount, issuer]
     needs: &issuer_needs issuers that are replaced before its threshold
@@ -301,7 +302,8 @@ rules:
         serve its roles for only {{ $value | humanizeDuration }}.{{ end }}
       description: >-
         After that time, clients{{ with $labels.role }} of the role {{ . }}{{ end }} cannot renew their certificates, or get
-        certificates that expire with the issuer's chain.
+        certificates that expire with the issuer's chain. If the time has passed, assess_vault names the cause, which can also
+        be a missing or revoked issuer, or a chain that clients reject.
     threshold: {type: duration, default: 7d, meaning: remaining time}
     per: [mount, issuer]
     needs: *issuer_needs
@@ -315,7 +317,7 @@ rules:
     labels: {severity: warning}
     annotations:
       summary: >-
-        The CRL of the issuer {{ $labels.issuer }} of {{ $labels.mount }} {{ if lt $value 0.0 }}has expired.{{ else }}expires
+        The CRL of the issuer {{ $labels.issuer }} of {{ $labels.mount }} {{ if lt $value 0.0 }}has expired or is missing.{{ else }}expires
         in {{ $value | humanizeDuration }}.{{ end }}
       description: >-
         Vault also serves an expired CRL. A client that checks it rejects every certificate of this issuer.
