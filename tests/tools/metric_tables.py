@@ -17,6 +17,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.dead_letters import queue as dead_letters
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki import vault_deadlines as pki
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.health.crls import CrlDeadline
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.health.issuing import IssuerDeadline
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import metrics as snapshot
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import pki_metrics, standby
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.proof import restore_test
@@ -55,8 +57,8 @@ def snapshot_metrics() -> str:
 
 def issuer_metrics() -> str:
     """Return the table of the deadlines of Vault's PKI."""
-    issuer = pki.IssuerDeadline("a", "b", "c", 1, 1)
-    crl = pki.CrlDeadline("a", "b", 1, True, True, 1)
+    issuer = IssuerDeadline("a", "b", "c", 1, 1)
+    crl = CrlDeadline("a", "b", 1, True, True, 1)
     return _format_table(pki_metrics.render(pki.Deadlines([], [issuer], [crl])))
 
 

@@ -123,11 +123,13 @@ def pack_pod_libraries(files: Mapping[str, bytes]) -> dict[str, bytes]:
 
 
 def _read_for_pod(read: FileReader, path: str) -> bytes:
-    """A pod archives no Raft log, and has no room for that code."""
+    """A pod archives no Raft log and exports no metrics, and has no room for that code."""
     if path.startswith(("vault/raft_log/", "vault/backup/log_", "vault/catalog/log_", "vault/catalog/roll_forward.py")):
         raise FileNotFoundError(path)
+    if path == "pki/vault_deadlines.py":
+        raise FileNotFoundError(path)
     if path == "vault/catalog/edition.py":
-        return b"READS_LOG = False\n"
+        return b"READS_LOG = False\nREADS_PKI = False\n"
     return read(path)
 
 

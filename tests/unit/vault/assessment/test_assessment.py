@@ -10,11 +10,9 @@ from dataclasses import replace
 import pytest
 from ansible.parsing.splitter import parse_kv
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultError
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import (
-    CrlDeadline,
-    Deadlines,
-    IssuerDeadline,
-)
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.health.crls import CrlDeadline
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.health.issuing import IssuerDeadline
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import Deadlines
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page, write_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.estate import Estate
