@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -114,7 +113,7 @@ class ControllerSteps:
         }
 
     def _record_kit(self, run: Run) -> None:
-        if names := [os.path.basename(file.path) for file in run.controller.found.files if file.is_ours]:
+        if names := [Path(file.path).name for file in run.controller.found.files if file.is_ours]:
             record_ca_files(self._kit, names)
 
     def sign(self) -> Result:
@@ -177,8 +176,7 @@ class ControllerSteps:
         return {"changed": is_changed}
 
     def _show_result(self, run: Run, users: list[User], findings: list[Finding]) -> None:
-        units = [
-            str(unit) for host in self._rotation.hosts for unit in self._get(host, _TRUSTED).get("not_reloaded", ())
-        ]
+        answers = [self._get(host, _TRUSTED) for host in self._rotation.hosts]
+        units = [str(unit) for answer in answers for unit in answer.get("not_reloaded", ())]
         notices = get_start_warnings(self._variables)
         run.terminal.show_result(build_result(run, Evidence(users, findings, units, notices)))

@@ -97,7 +97,8 @@ class RotationInput:
         if not hosts and not (is_for_pods and self._get("ca_rotation_configmaps | length")):
             raise CaError(
                 f"No host in the inventory matches ca_rotation_hosts ({others['hosts']}). No host was changed. Correct "
-                "the pattern. If only pods trust the root, set ca_rotation_hosts to none and set ca_rotation_configmaps."
+                "the pattern. If only pods trust the root, set ca_rotation_hosts to none and set "
+                "ca_rotation_configmaps."
             )
         if is_for_pods and not values["endpoints"]:
             raise CaError("Pods are not searched. Nothing was changed. List their servers in ca_rotation_endpoints.")
@@ -105,7 +106,7 @@ class RotationInput:
 
     def _require_tasks(self, *names: str) -> None:
         paths = [operator_path(self._variables, name, "tasks") for name in names]
-        if missing := [path for path in paths if os.path.isabs(path) and not os.path.isfile(path)]:
+        if missing := [path for path in paths if Path(path).is_absolute() and not Path(path).is_file()]:
             raise CaError(
                 f"Cannot find the task files {', '.join(missing)} on the controller. Nothing was changed. Correct the "
                 "paths."
@@ -137,7 +138,7 @@ class RotationInput:
             # The output may refer to a secret that this run does not have.
             with suppress(AnsibleError):
                 if path := self._get(f"({output} | default({{}})).ca_file | default('')"):
-                    yield operator_path(self._variables, os.path.expanduser(str(path)), "files")
+                    yield operator_path(self._variables, str(Path(path).expanduser()), "files")
 
     def read_login(self) -> dict[str, Any]:
         """Return the connection to Vault: that of the variables, or else of the kit, or else of the environment."""

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError, VaultApiError
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.forecast import Forecast
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.limits import read_limits
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.forecast import Forecast
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
@@ -20,6 +20,7 @@ from integration.run_ansible import Ansible, Result, Task, check_and_apply_twice
 from lab import Lab
 from lab.endpoint import TlsServer, connect
 from lab.vault import VaultCluster
+from unit.pki.rotations import make_rotation
 
 pytestmark = pytest.mark.both_products
 
@@ -78,10 +79,9 @@ class Mount:
 
     def forecast(self, token: str = "", **changes: Any) -> str:
         """Return the warnings of a dry run."""
-        options = {"pki_mount": self.path, "old": "old", "new": "new", "ttl": "999h", "probes": []}
-        options |= {"retire": False, "has_activate_tasks": False}
+        rotation = make_rotation(**{"mount": self.path, "old": "old", "new": "new", "ttl": "999h", **changes})
         warnings: list[str] = []
-        Forecast(self.connect(token), options | changes, warnings.append).check(dry_run=True)
+        Forecast(self.connect(token), rotation, [], warnings.append).check(dry_run=True)
         return " ".join(warnings)
 
     def probe(self, root: str) -> Result:
@@ -206,15 +206,15 @@ def test_root_is_not_retired_while_another_mount_depends_on_it(mount: Mount) -> 
     )
     mount.client.write_data(f"{child}/config/issuers", data={"default": "x"})
     paths = [f"{child}/issuer/child", f"{grandchild}/issuer/grandchild"]
-    assert ", ".join(paths) in mount.forecast(retire=True, has_activate_tasks=True)
+    assert ", ".join(paths) in mount.forecast(retire="old", activate_tasks="activate.yml")
     mount.root("new")
     mount.write("config/issuers", default="new")
     assert ", ".join(paths) in mount.retire_old()["msg"]
     for path in paths:
         with pytest.raises(CaError, match=f"depend on it: {path}"):
-            mount.forecast(retire=True)
+            mount.forecast(retire="old")
         mount.client.write_data(path, data={"usage": "read-only,crl-signing"})
-    assert mount.forecast(retire=True) == ""
+    assert mount.forecast(retire="old") == ""
 
 
 def test_dry_run_finds_the_refusals_of_later_steps(mount: Mount) -> None:
@@ -237,7 +237,7 @@ def test_dry_run_finds_the_refusals_of_later_steps(mount: Mount) -> None:
         with pytest.raises(CaError, match=message):
             mount.forecast(**options)
     assert mount.forecast(tokens["update"], probes=[{"role": "web"}]) == ""
-    assert "intermediates is incomplete" in mount.forecast(tokens["update"], retire=True)
+    assert "intermediates is incomplete" in mount.forecast(tokens["update"], retire="old")
 
 
 def test_dry_run_names_the_settings_that_the_new_root_lacks(mount: Mount) -> None:

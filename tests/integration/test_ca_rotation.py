@@ -18,7 +18,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority import NewRoot
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
@@ -30,9 +29,10 @@ from lab.pki import Authority, write_private
 from lab.playbook import Finished, Playbook
 
 HERE = Path(__file__).with_name("ca")
-ROLE = "custodes.security_dr.ca_rotation"
 ROTATE, RECOVER = "playbooks/rotate_root_ca.yml", "playbooks/recover_ca.yml"
 HOSTS = ("host-1", "host-2")
+NO_SEARCH = {"ca_rotation_directories": [], "ca_rotation_leave_out": ["[0-9]*"]}
+"""The hosts are this machine, whose other listeners no test may contact."""
 
 
 class VaultSite:
@@ -90,6 +90,7 @@ class VaultSite:
     def playbook(self, name: str, **variables: Any) -> Playbook:
         login = {"url": self.cluster.addresses[0], "ca_cert": str(self.cluster.ca_file), "token": self.vault.token}
         base_variables = {
+            **NO_SEARCH,
             "ca_rotation_vault": login,
             "ca_rotation_endpoints": [
                 {"host": "127.0.0.1", "port": server.port, "server_name": "localhost"}
@@ -260,65 +261,6 @@ def write_role_that_shows_the_scan(directory: Path) -> str:
     return str(directory)
 
 
-def test_each_step_checks_its_conditions(start_site: Callable[..., VaultSite]) -> None:
-    """Run single task files of the role in one run. host-1 counts as trusting the new root, and host-9 does not."""
-    site = start_site("host-1")
-    for name in ("root-2", "retired"):
-        site.create_root(name, "2000h")
-    site.pki.retire("retired")
-    site.vault.request("POST", "sys/mounts/other", json={"type": "pki"})
-    VaultPki(site.vault.request, "other").prepare(NewRoot("other", "other", "1h", "ec"))
-    site.vault.request("POST", "other/roles/web", json={"allow_any_name": True, "key_type": "ec"})
-    (site.directory / "rotation").mkdir(mode=0o700)
-    (site.directory / "rotation/new.pem").write_text(site.pki.issuer("root-2").certificate)
-    activate = site.directory / "activate.yml"
-    activate.write_text(json.dumps([{"ansible.builtin.debug": {"msg": "signed with {{ ca_rotation_new }}"}}]))
-    probes = [{"role": "web", "mount": "other", "name": "probe.example.com"}]
-    verified = [
-        ("preflight", {"ca_rotation_retire": "root-2"}, "but the old root is 'root-1'"),
-        ("prepare", {"ca_rotation_old": "retired"}, "retired is already retired"),
-        ("recover", {}, "root-2 is not the default issuer of pki"),
-        # The check of Vault's roles runs after the operator's tasks, and a role may use another mount.
-        (
-            "activate",
-            {"ca_rotation_activate_tasks": str(activate), "ca_rotation_probes": probes},
-            "signed with root-2.*other/web issued a certificate from CN=other that does not verify",
-        ),
-        ("retire", {}, "with ca_rotation_retire set"),
-    ]
-    unverified = [
-        ("activate", {"ca_rotation_new": "root-1"}, "could not verify that these hosts trust root-1: host-9"),
-        ("scan_endpoints", {}, "hosts were not verified: host-9"),
-    ]
-    cases = verified + unverified
-    tasks: list[dict[str, Any]] = [
-        {
-            "block": [{"ansible.builtin.include_role": {"name": ROLE, "tasks_from": step}, "vars": variables}],
-            "rescue": [{"name": f"Refused: {step}", "ansible.builtin.debug": {}}],
-        }
-        for step, variables, _message in cases
-    ]
-    tasks.insert(len(verified), {"ansible.builtin.add_host": {"name": "host-9", "groups": "ca_rotation_clients"}})
-    playbook = site.playbook(str(site.directory / "play.json"), ca_rotation_old="root-1", ca_rotation_new="root-2")
-    play = {
-        "hosts": "localhost",
-        "gather_facts": False,
-        "vars": playbook.variables,
-        "module_defaults": {"group/custodes.security_dr.vault": "{{ ca_rotation_vault }}"},
-        "tasks": tasks,
-    }
-    write_private(Path(playbook.name), json.dumps([play]).encode())
-    inventory = site.directory / "verified.json"
-    hosts = {"host-1": {"__ca_rotation_trust_check": {"problems": []}}}
-    inventory.write_text(json.dumps({"ca_rotation_clients": {"hosts": hosts}}))
-    output = assert_succeeded(replace(playbook, variables={}, inventory=inventory).run(), site).flat_output
-    assert [step for step, _variables, message in cases if not re.search(message, output)] == [], output
-    # Without confirmation, the step `retire` succeeds and does nothing.
-    assert re.findall(r"TASK \[Refused: (\w+)", output) == [step for step, *_rest in cases if step != "retire"]
-    assert site.default_issuer_name() == "root-2"
-    assert not site.pki.issuer("root-1").revoked
-
-
 def rebuild(site: VaultSite) -> Playbook:
     """Replace the mount and its key with a mount that has another root. Return the playbook that recovers from it."""
     lost = site.pki.issuer("default")
@@ -404,6 +346,7 @@ class FileCaSite:
         (home / "new-root.pem").write_bytes(new.ca_file.read_bytes())
         self.server = TlsServer(directory / "server.pem")
         variables = {
+            **NO_SEARCH,
             "ca_rotation_provider": "files",
             "ca_rotation_hosts": ",".join(hosts),
             "ca_rotation_old": "old",

@@ -18,7 +18,7 @@ from typing import Any
 
 import pytest
 from cryptography import x509
-from integration.test_ca_rotation import HOSTS, RECOVER, ROTATE, assert_refused, environment
+from integration.test_ca_rotation import HOSTS, NO_SEARCH, RECOVER, ROTATE, assert_refused, environment
 from lab.debian import debian_program
 from lab.endpoint import TlsServer, connect, keep_connecting
 from lab.pki import write_private
@@ -104,6 +104,7 @@ class AcmeSite:
         inventory.write_text(json.dumps({"clients": {"hosts": dict.fromkeys(HOSTS, shared)}}))
         step_ca = {"url": self.ca.url, "provisioner": PROVISIONER, "provisioner_password": self.ca.password}
         variables = {
+            **NO_SEARCH,
             "ca_rotation_provider": "files",
             "ca_rotation_old": "old",
             "ca_rotation_new": "new",

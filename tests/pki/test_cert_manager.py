@@ -19,6 +19,7 @@ from typing import Any
 import pytest
 import yaml
 from integration.run_ansible import Ansible, task
+from integration.test_ca_rotation import NO_SEARCH
 from lab import Lab
 from lab.cert_manager import API, CLUSTER_NAMESPACE, EXTERNAL_API, cert_manager, create_ca, get_condition
 from lab.endpoint import TlsServer, connect, keep_connecting
@@ -200,6 +201,7 @@ def test_playbook_keeps_the_old_root_until_every_secret_has_the_new_root(app: Ap
     host = {"ansible_connection": "local", "ansible_python_interpreter": "{{ ansible_playbook_python }}"}
     (tmp_path / "hosts.json").write_text(json.dumps({"all": {"hosts": {"client": host}}}))
     variables = {
+        **NO_SEARCH,
         "ansible_become": False,
         "trust_store_system": False,
         "trust_store_bundles": [{"path": str(files["bundle"])}],
@@ -222,7 +224,7 @@ def test_playbook_keeps_the_old_root_until_every_secret_has_the_new_root(app: Ap
         app.switch()
         # The pod reloads late. In the meantime, another program puts the old root into the Secret without an endpoint.
         run = playbook.start("-vvv")
-        run.wait_for_task("Wait until every server certificate chains to the new root", 900)
+        run.wait_for_task("Check every server, and retire the old root if that is confirmed", 900)
         app.cluster.request("PATCH", f"{app.secrets}/api-tls", {"data": {"ca.crt": OLD["tls.crt"]}})
         mount()
         restored = run.finish(900)

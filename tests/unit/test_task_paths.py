@@ -45,8 +45,6 @@ REVIEWED_PATHS = {
     "release_check.yml fails if another user can write to the directory.": ("__vault_server_release_file",),
     "The source is in a private directory. Any other source on the host is copied with dd.": ("__vault_server_source",),
     "tempfile or safe_directory created a private directory.": (
-        "__ca_rotation_directory",
-        "__ca_rotation_state_file",
         "__configuration_local.path",
         "__configuration_remote.path",
         "__dr_drill_miner_directory.path",

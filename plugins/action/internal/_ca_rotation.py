@@ -13,21 +13,19 @@ from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.planning import check_settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Rotation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import HVAC_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import showing_progress
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_controller import (
+    FIRST_SEARCH,
+    LAST_SEARCH,
+    ControllerSteps,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_hosts import HostSteps, load_host
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_input import RotationInput, logging_in
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets
-
-if IMPORT_ERROR is None:
-    from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.planning import check_settings
-    from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Rotation
-    from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_controller import (
-        FIRST_SEARCH,
-        LAST_SEARCH,
-        ControllerSteps,
-    )
-    from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_hosts import HostSteps, load_host
-    from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_input import RotationInput, logging_in
 
 _ON_HOSTS = ("search", "trust", "confirm", "distrust")
 

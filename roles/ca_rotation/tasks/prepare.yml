@@ -6,4 +6,5 @@
 
 - name: Publish the roots in Kubernetes
   ansible.builtin.include_tasks: publish.yml
-  when: (ca_rotation_configmaps or ca_rotation_cert_manager) and ca_rotation_new and __ca_rotation_state.new_root
+  # In check mode, the new root may not exist yet.
+  when: __ca_rotation_has_pods and ca_rotation_new | length > 0 and __ca_rotation_state.new_root | length > 0

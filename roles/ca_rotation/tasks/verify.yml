@@ -1,7 +1,7 @@
 ---
 - name: Check the ConfigMaps and the Certificates in Kubernetes
   ansible.builtin.include_tasks: verify_pods.yml
-  when: ca_rotation_configmaps | length > 0 or ca_rotation_cert_manager | length > 0
+  when: __ca_rotation_has_pods
 
 - name: Check every server, and retire the old root if that is confirmed
   custodes.security_dr._ca_rotation:
@@ -10,4 +10,4 @@
 
 - name: Remove the old root from the ConfigMaps
   ansible.builtin.include_tasks: unpublish.yml
-  when: __ca_rotation_verified.is_retired and (ca_rotation_configmaps | length > 0 or ca_rotation_cert_manager | length > 0)
+  when: __ca_rotation_verified.is_retired and __ca_rotation_has_pods

@@ -10,15 +10,18 @@ from __future__ import annotations
 
 import re
 import time
+from contextlib import suppress
 from enum import Enum, auto
 from functools import partial
 from typing import NamedTuple, Optional
 
-from OpenSSL import SSL
-
 from ..endpoints import Endpoint, call_in_time, shake_hands
 from ..users.handshake import Connect
 from .trial_certificates import NAME, Credential
+
+# The action checks chain.IMPORT_ERROR for missing libraries.
+with suppress(ImportError):
+    from OpenSSL import SSL
 
 ALERT, CLOSED, SILENCE, NOT_HTTP = "a TLS alert", "a closed connection", "silence", "another protocol than HTTP"
 TIMEOUT = 5.0

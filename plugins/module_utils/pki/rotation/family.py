@@ -6,11 +6,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from datetime import datetime, timezone
 from functools import cache
-
-from cryptography import x509
-from cryptography.exceptions import UnsupportedAlgorithm
 
 from ...base.errors import CaError
 from ..certificates import is_signed_by, parse_certificate, read_extension
@@ -18,6 +16,11 @@ from ..dependents import find_below
 from ..users.files import BLOCK, normalize_block
 from ..users.found import Found
 from .state import Rotation
+
+# The action checks chain.IMPORT_ERROR for missing libraries.
+with suppress(ImportError):
+    from cryptography import x509
+    from cryptography.exceptions import UnsupportedAlgorithm
 
 # Most hosts have the same CAs.
 _is_signed_by = cache(is_signed_by)

@@ -25,8 +25,8 @@ def require_moved(run: Run, users: Sequence[User]) -> None:
     if old and not run.rotation.is_listed_call:
         names = [f"{user.place}:{user.subject} ({', '.join(user.services) or 'unknown service'})" for user in old]
         raise CaError(
-            f"These listeners still serve a certificate of the old root: {join_names(names, 10)}. The CA signs with the "
-            "new root, and the hosts trust both roots. Let ca_rotation_reissue_tasks renew these certificates and "
+            f"These listeners still serve a certificate of the old root: {join_names(names, 10)}. The CA signs with "
+            "the new root, and the hosts trust both roots. Let ca_rotation_reissue_tasks renew these certificates and "
             "reload their services, and run the playbook again."
         )
 
@@ -78,10 +78,9 @@ def retire(run: Run, cas: Sequence[Ca]) -> bool:
     if vault is None:
         return False
     replaced = [old for old, _new in intermediates.list_replaced(rotation, cas) if not old.is_in_use]
-    dependents = Dependents(vault.client, rotation.settings.mount, run.terminal.warn, [ca.issuer.id for ca in replaced])
-    is_changed = VaultPki(vault.client.request, rotation.settings.mount, dependents.require_none).retire(
-        rotation.old_name
-    )
+    mount = rotation.settings.mount
+    dependents = Dependents(vault.client, mount, run.terminal.warn, [ca.issuer.id for ca in replaced])
+    is_changed = VaultPki(vault.client.request, mount, dependents.require_none).retire(rotation.old_name)
     for ca in (ca for ca in replaced if ca.issuer.can_issue):
         vault.open_mount(ca.mount).stop_issuing(ca.issuer)
         is_changed = True

@@ -43,8 +43,8 @@ def check_host(host: Host, *, has_openssl: bool) -> None:
         )
     if not host.bundle:
         raise CaError(
-            "Cannot find a system trust store of Debian, RHEL or SUSE on this host. Its roots were not changed. Install "
-            "ca-certificates, or set ca_rotation_bundle to the file that contains all trusted roots."
+            "Cannot find a system trust store of Debian, RHEL or SUSE on this host. Its roots were not changed. "
+            "Install ca-certificates, or set ca_rotation_bundle to the file that contains all trusted roots."
         )
 
 

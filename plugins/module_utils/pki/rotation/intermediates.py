@@ -6,12 +6,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import datetime, timezone
 from typing import Any
-
-from cryptography import x509
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
-from cryptography.x509.oid import NameOID
 
 from ...base.errors import CaError
 from ...vault_api.survey import Survey
@@ -22,14 +19,13 @@ from .family import Family, is_root, parse
 from .state import ISSUER, ROLE, Rotation, is_matched
 from .vault_cas import Ca, VaultCas, find_ca
 
+# The action checks chain.IMPORT_ERROR for missing libraries.
+with suppress(ImportError):
+    from cryptography import x509
+    from cryptography.hazmat.primitives.asymmetric import ec, rsa
+    from cryptography.x509.oid import NameOID
+
 _MAX_COMMON_NAME = 64
-_SUBJECT = {
-    "organization": NameOID.ORGANIZATION_NAME,
-    "ou": NameOID.ORGANIZATIONAL_UNIT_NAME,
-    "country": NameOID.COUNTRY_NAME,
-    "province": NameOID.STATE_OR_PROVINCE_NAME,
-    "locality": NameOID.LOCALITY_NAME,
-}
 
 
 def list_old(rotation: Rotation, cas: Sequence[Ca]) -> list[Ca]:
@@ -122,7 +118,7 @@ def _create(vault: VaultCas, old: Ca, parent: Ca, rotation: Rotation) -> None:
     if all(issuer.key_id != key_id for issuer in pki.issuers()):
         subject = _describe_subject(old, rotation.settings.new)
         request = write(f"{old.mount}/issuers/generate/intermediate/existing", key_ref=key_id, **subject)["csr"]
-        path = f"{parent.mount}/issuer/{parent.issuer.id}/sign-intermediate"
+        path = f"{parent.path}/sign-intermediate"
         limits = to_parameters(read_limits(old.certificate))
         signed = write(path, csr=request, ttl=_choose_ttl(old, parent), **subject, **limits)
         advice = f"Vault cannot copy them, so replace {old.label} in ca_rotation_activate_tasks. No host was changed."
@@ -153,7 +149,14 @@ def _describe_subject(old: Ca, root_name: str) -> dict[str, Any]:
     suffix = f" ({root_name[: _MAX_COMMON_NAME // 2]})"
     # An earlier rotation has added its own suffix.
     common_name = "".join(read(NameOID.COMMON_NAME)).partition(" (")[0][: _MAX_COMMON_NAME - len(suffix)]
-    fields = {name: values for name, oid in _SUBJECT.items() if (values := read(oid))}
+    identifiers = {
+        "organization": NameOID.ORGANIZATION_NAME,
+        "ou": NameOID.ORGANIZATIONAL_UNIT_NAME,
+        "country": NameOID.COUNTRY_NAME,
+        "province": NameOID.STATE_OR_PROVINCE_NAME,
+        "locality": NameOID.LOCALITY_NAME,
+    }
+    fields = {name: values for name, oid in identifiers.items() if (values := read(oid))}
     return {**fields, "common_name": (common_name + suffix).strip(), "exclude_cn_from_sans": True}
 
 

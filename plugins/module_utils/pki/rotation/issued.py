@@ -11,8 +11,6 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from cryptography.x509.oid import NameOID
-
 from ...base import activity
 from ...base.errors import CaError, VaultError
 from ...vault_api.fast_reads import FastReader
@@ -20,6 +18,10 @@ from ...vault_api.survey import Survey
 from ..chain import get_alt_names, has_readable_extensions
 from .family import Family, is_expired, parse, split_pems
 from .vault_cas import Ca, VaultCas
+
+# The action checks chain.IMPORT_ERROR for missing libraries.
+with suppress(ImportError):
+    from cryptography.x509.oid import NameOID
 
 MAX_SECONDS = 60
 _SHORT_LIFETIME = timedelta(minutes=6)

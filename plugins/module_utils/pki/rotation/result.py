@@ -40,10 +40,8 @@ def build_result(run: Run, evidence: Evidence) -> Report:
     """Return the result of a run that has reached its end."""
     rotation = run.rotation
     attention = list(_iter_attention(run, evidence))
-    word = "RECOVERED" if rotation.is_recovery else "ROTATED AND RETIRED" if rotation.retires else "ROTATED"
-    headline = (
-        Verdict(f"{word}, with open points above.", Level.DOUBTFUL) if attention else Verdict(f"{word}.", Level.GOOD)
-    )
+    word = "RECOVERED" if rotation.is_recovery else "ROTATED"
+    headline = Verdict(f"{word}, with open points.", Level.DOUBTFUL) if attention else Verdict(f"{word}.", Level.GOOD)
     fate = "is retired" if rotation.retires else "stays trusted"
     return Report(
         "The new root",
@@ -63,13 +61,9 @@ def _iter_attention(run: Run, evidence: Evidence) -> Iterator[Notice]:
     if holders := [user for user in remaining if user.kind in _HOLDERS]:
         yield Notice(f"These certificates are still from the old root: {_name(holders)}.")
     if others := [user for user in remaining if user.kind not in _HOLDERS and user.handling is Handling.OPEN]:
-        yield Notice(
-            f"These users do not have the new root: {_name(others)}. A run with --check prints their settings."
-        )
+        yield Notice(f"These users lack the new root: {_name(others)}. A run with --check prints their settings.")
     if evidence.not_reloaded:
-        yield Notice(
-            f"Restart these services, which cannot reload their CA files: {join_names(evidence.not_reloaded)}."
-        )
+        yield Notice(f"Restart these services, which cannot reload their CAs: {join_names(evidence.not_reloaded)}.")
     yield from list_restarts(run, is_done=True)
     if run.rotation.retires and (kept := _list_files(run, (Keeper.ALREADY_DONE, Keeper.NOBODY, Keeper.LEFT_OUT))):
         yield Notice(f"These files still have the old root or its CRLs: {join_names(kept, 10)}.")
@@ -82,21 +76,16 @@ def _name(users: Sequence[User]) -> str:
 def _list_files(run: Run, keepers: Sequence[Keeper], *, needs_crls: bool = False) -> list[str]:
     names = []
     for host in run.places:
-        files = CaFiles(run.rotation, host)
-        selected = [
-            file for file in files.files if files.find_keeper(file) in keepers and (file.crls or not needs_crls)
-        ]
-        names += [f"{host.name}:{file.path}" for file in selected]
+        selected = CaFiles(run.rotation, host).select(*keepers)
+        names += [f"{host.name}:{file.path}" for file in selected if file.crls or not needs_crls]
     return names
 
 
 def _iter_facts(run: Run, findings: Sequence[verifiers.Finding]) -> Iterator[Fact]:
     rotation = run.rotation
-    pods = "" if rotation.hosts else " The ConfigMaps have it."
     followed = len(_list_files(run, [Keeper.THIS_RUN]))
-    yield Fact(
-        "Trust", f"The trust stores of {len(rotation.hosts)} hosts and {followed} more files have the new root.{pods}"
-    )
+    stores = f"The trust stores of {len(rotation.hosts)} hosts" if rotation.hosts else "The ConfigMaps"
+    yield Fact("Trust", f"{stores} and {followed} more files have the new root.")
     moved = 0
     for host in run.hosts:
         family = Family(rotation, list_shown(host.found))

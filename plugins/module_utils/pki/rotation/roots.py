@@ -70,9 +70,9 @@ def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
     if rotation.is_recovery:
         if not new or not _signs(rotation.new_root, active):
             raise CaError(
-                f"{settings.new or 'No root'} is not the default issuer of {settings.mount}. Available issuers: {names}. "
-                "Nothing was changed. Set ca_rotation_new to the default issuer, or prepare and activate the new root "
-                "with the ca_issuer module."
+                f"{settings.new or 'No root'} is not the default issuer of {settings.mount}. Available issuers: "
+                f"{names}. Nothing was changed. Set ca_rotation_new to the default issuer, or prepare and activate "
+                "the new root with the ca_issuer module."
             )
         rotation.old_roots = [read_root_file(settings.old_file)] if settings.old_file else recall_old(rotation)
         return

@@ -11,9 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any
 
-from cryptography.hazmat.primitives.serialization import Encoding
-from OpenSSL import SSL
-
 from ...base import activity
 from ...base.errors import CaError, TlsError
 from ...base.times import format_now
@@ -23,6 +20,11 @@ from ..users.found import Listener, to_pem
 from .family import Family, list_shown, parse
 from .roots import bundle_both, read_text
 from .state import Host, Rotation
+
+# The action checks chain.IMPORT_ERROR for missing libraries.
+with suppress(ImportError):
+    from cryptography.hazmat.primitives.serialization import Encoding
+    from OpenSSL import SSL
 
 POLL_SECONDS = 2.0
 Scan = list[dict[str, Any]]
@@ -88,9 +90,8 @@ def _require_valid(scan: Scan) -> None:
 def list_rejected(rotation: Rotation, host: str) -> list[str]:
     """Return a sentence for each listed endpoint with a new certificate that a host would reject."""
     scan = scan_listed(rotation, bundle_of_host(rotation, host)) if rotation.has_old_endpoints else []
-    return _list_problems(
-        [entry for entry in scan if entry.get("fingerprint_sha256", "") not in ("", *rotation.scanned)]
-    )
+    served = [entry for entry in scan if "serial" in entry]
+    return _list_problems([entry for entry in served if entry["fingerprint_sha256"] not in rotation.scanned])
 
 
 def list_broken(rotation: Rotation, before: Host, after: Sequence[Listener]) -> list[str]:

@@ -35,9 +35,7 @@ class Stage(Enum):
     )
     ACTIVE = "The CA signs with the new root, but this run has reissued no certificate. Pause automatic renewals."
     FIRST_BATCH = "The first hosts have new certificates. The remaining hosts keep theirs."
-    REISSUED = (
-        "The CA signs with the new root, and the certificates were reissued. Renewed clients may be rejected now."
-    )
+    REISSUED = "The CA signs with the new root, and the certificates were reissued. Clients may be rejected now."
 
 
 def require_trust(run: Run, verified: Collection[str]) -> None:

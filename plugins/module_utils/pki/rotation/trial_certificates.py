@@ -11,11 +11,6 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, NamedTuple, Optional
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
-
 from ...base.errors import CaError, VaultApiError, VaultError, VaultPermissionError
 from ..chain import Bundle, verify_chain
 from ..limits import read_limits
@@ -23,6 +18,13 @@ from ..role_names import refuses_name
 from .family import Family, is_expired, is_root, parse, split_pems
 from .state import Rotation
 from .vault_cas import Ca, VaultCas, find_ca
+
+# The action checks chain.IMPORT_ERROR for missing libraries.
+with suppress(ImportError):
+    from cryptography import x509
+    from cryptography.hazmat.primitives import hashes, serialization
+    from cryptography.hazmat.primitives.asymmetric import ec
+    from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 NAME, TTL = "custodes-test", "5m"
 _MAX_ROLES = 5
@@ -53,7 +55,7 @@ class Pairs(NamedTuple):
 def issue_pairs(vault: VaultCas, rotation: Rotation, cas: Sequence[Ca]) -> Pairs:
     """Return the test certificates. Each request names its issuer, so the default issuers do not matter."""
     predecessors = {new: old for old, new in rotation.successors.items()}
-    predecessors.update({rotation.new_root: root for root in rotation.old_roots})
+    predecessors[rotation.new_root] = next(iter(rotation.old_roots), "")
     signers = [ca for ca in cas if ca.issuer.can_issue and not is_expired(ca.certificate)]
     new_cas, pairs, problem = Family(rotation).new_cas, [], "The new root cannot sign in Vault."
     for new in (ca for ca in signers if ca.certificate in new_cas):
@@ -61,10 +63,8 @@ def issue_pairs(vault: VaultCas, rotation: Rotation, cas: Sequence[Ca]) -> Pairs
         roles = {**(old.roles if old else {}), **new.roles}
         for role, name in _list_requests({name: role for name, role in roles.items() if role.get("client_flag")}, new):
             with suppress(VaultApiError, VaultPermissionError):
-                issued = [
-                    _issue(vault, f"{ca.mount}/issuer/{ca.issuer.id}/issue/{role}", name) for ca in (old, new) if ca
-                ]
-                pairs.append(Pair(issued[0] if old else None, issued[-1]))
+                of_old = _issue(vault, f"{old.path}/issue/{role}", name) if old else None
+                pairs.append(Pair(of_old, _issue(vault, f"{new.path}/issue/{role}", name)))
                 break
     # Only the operator's tasks create the new intermediates, or no role is for clients.
     if not pairs and (root := find_ca(signers, rotation.new_root)):
@@ -135,7 +135,7 @@ def _sign_verbatim(vault: VaultCas, ca: Ca) -> Credential:
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, next(_iter_names({}, ca)))])
     request = x509.CertificateSigningRequestBuilder(subject).sign(key, hashes.SHA256())
     body = {"csr": request.public_bytes(serialization.Encoding.PEM).decode(), "ttl": TTL, "ext_key_usage": "ClientAuth"}
-    path = f"{ca.mount}/issuer/{ca.issuer.id}/sign-verbatim"
+    path = f"{ca.path}/sign-verbatim"
     return Credential(key, _read_chain(vault.everywhere.request("POST", path, json=body)["data"]))
 
 

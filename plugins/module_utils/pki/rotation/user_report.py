@@ -111,9 +111,8 @@ def _iter_remedies(rotation: Rotation, users: Sequence[User]) -> Iterator[Fix]:
     yield from (user.fix for user in pending if user.fix)
     if others := by_remedy[Remedy.OPERATOR]:
         subject = "the holders of these certificates" if all(user.place == ISSUED for user in others) else "these users"
-        advice = (
-            f"Give {subject} the new root yourself. A real run writes it to {rotation.locate('new.pem')}. Then set:"
-        )
+        root = rotation.locate("new.pem")
+        advice = f"Give {subject} the new root yourself. A real run writes it to {root}. Then set:"
         yield Fix(advice, format_setting(Remedy.OPERATOR.value, settings.leave_out, name_users(others)))
 
 
@@ -127,10 +126,7 @@ def list_restarts(run: Run, *, is_done: bool = False) -> list[Notice]:
     """Return a notice on the services that read their roots only at their start. `is_done`: the roots have changed."""
     hosts_by_service: dict[str, list[str]] = {}
     for host in run.hosts:
-        ca_files = CaFiles(run.rotation, host)
-        changed = [
-            file for file in ca_files.files if ca_files.find_keeper(file) in (Keeper.TRUST_ROLE, Keeper.THIS_RUN)
-        ]
+        changed = CaFiles(run.rotation, host).select(Keeper.TRUST_ROLE, Keeper.THIS_RUN)
         for service in host.found.services:
             has_restarted = is_done and service.started_at > host.found.system_changed_at
             uses_system = any(file.is_system for file in changed) and not has_restarted

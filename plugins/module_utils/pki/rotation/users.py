@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 
 from ...report.model import Fix
@@ -69,7 +69,7 @@ class User:
     note: str
     remedy: Remedy = Remedy.OPERATOR
     services: Sequence[str] = ()
-    fix: Fix = Fix()
+    fix: Fix = field(default_factory=Fix)
 
 
 def list_users(rotation: Rotation, hosts: Sequence[Host], cas: Sequence[Ca], issued: Issued) -> list[User]:
@@ -165,6 +165,4 @@ def list_retirement_blockers(rotation: Rotation, users: Sequence[User]) -> list[
     """
     holders = [user for user in users if user.kind in (Kind.CERTIFICATE, Kind.LISTENER, Kind.ISSUED)]
     blockers = [user for user in holders if not is_matched(user.place, user.subject, rotation.settings.retire_without)]
-    return [
-        replace(user, handling=Handling.OPEN, note=user.note if user.kind is Kind.ISSUED else "") for user in blockers
-    ]
+    return [replace(user, handling=Handling.OPEN, note="") for user in blockers]

@@ -40,6 +40,11 @@ class Ca:
         return f"{self.mount}/{self.issuer.name or self.issuer.id}"
 
     @property
+    def path(self) -> str:
+        """The start of the requests that name it."""
+        return f"{self.mount}/issuer/{self.issuer.id}"
+
+    @property
     def is_in_use(self) -> bool:
         """Whether a request without an issuer of its own reaches it."""
         return self.issuer.can_issue and (self.is_default or bool(self.roles)) and not is_expired(self.certificate)
@@ -115,12 +120,10 @@ class VaultCas:
 
     def read_crl(self, ca: Ca) -> str:
         """Return the CRL of a CA. Raises CaError and VaultError."""
-        path = f"{ca.mount}/issuer/{ca.issuer.id}/crl"
+        path = f"{ca.path}/crl"
         crls = split_pems(str((self.everywhere.request("GET", path).get("data") or {}).get("crl")))
         if not crls:
-            raise CaError(
-                f"{path} returned no CRL, which a CRL file needs. No host was changed. Enable the mount's CRL."
-            )
+            raise CaError(f"{path} returned no CRL, which a CRL file needs. No host was changed. Enable the CRL.")
         return crls[0]
 
 

@@ -113,7 +113,7 @@ class Proof:
 
         try:
             stranger = send(create_stranger()) if pairs.pairs else ""
-            answers = [Answers(pair.old and send(pair.old), send(pair.new), stranger) for pair in pairs.pairs]
+            answers = [Answers(send(pair.old) if pair.old else None, send(pair.new), stranger) for pair in pairs.pairs]
         except OSError as error:
             return _describe_unreachable(server, error)
         return judge(server, naming, answers, pairs.problem, must_accept_old=server.label in self.accepted_old)
@@ -133,9 +133,7 @@ def judge(
     """Return the finding for the answers to each pair. `problem` says why there is no pair."""
     seen = {compare(one): one for one in answers}
     if differing := seen.get(Comparison.DIFFERS):
-        evidence = (
-            f"answers a client of the new root with {differing.new}, but one of the old root with {differing.old}"
-        )
+        evidence = f"answers a client of the new root with {differing.new}, and of the old root with {differing.old}"
         return Finding(server, Verdict.REJECTS, evidence, accepts_old=True)
     if must_accept_old and Comparison.ONLY_NEW in seen:
         evidence = f"now answers a client of the old root with {seen[Comparison.ONLY_NEW].old}"
