@@ -3,6 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Compare assess_hosts and an unchanged rollout with `ansible -b -m ping`, and assess large simulated fleets.
 
+Also compare the search for the users of a root with assess_hosts.
+
     python -m benchmarks.fleet [--hosts 20] [--repeats 3] [--only real|simulated]
 
 The real hosts are containers on this machine, so the time includes their work. Each run opens new SSH connections.
@@ -21,11 +23,18 @@ from benchmarks._measure import Cost, Row, Run, main, ratio, run
 from benchmarks.rollout import FORKS, ROOT, raise_inotify_limit
 from lab.fleet import simulate_fleet
 from lab.hosts import Hosts
+from lab.pki import Authority
 
 BIN = Path(sys.executable).parent
 SMALL, LARGE = 500, 2000
 GROWTH_GOAL = 1.2
 ENVIRONMENT = {"ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"), "ANSIBLE_FORKS": str(FORKS)}
+SERVE = """
+echo "$1" | tee /etc/clients.pem > /usr/local/share/ca-certificates/root.crt
+echo "$2" > /etc/server.pem
+update-ca-certificates
+systemd-run --unit=web openssl s_server -www -accept 8443 -cert /etc/server.pem -Verify 1 -CAfile /etc/clients.pem
+"""
 
 
 def build_command(playbook: str, directory: Path) -> list[str]:
@@ -35,6 +44,22 @@ def build_command(playbook: str, directory: Path) -> list[str]:
     }
     inventory = f"--inventory={directory / 'inventory.json'}"
     return [str(BIN / "ansible-playbook"), inventory, "-e", json.dumps(variables), f"custodes.security_dr.{playbook}"]
+
+
+def prepare_search(directory: Path, hosts: Hosts) -> list[str]:
+    """Give each host the root and a server with mutual TLS, and return the command that lists them."""
+    authority = Authority(directory / "ca")
+    certificate, key = authority.issue("server")
+    for host in hosts.hosts:
+        texts = [authority.ca_file.read_text(), certificate.read_text() + key.read_text()]
+        hosts.run(host.name, "sh", "-ec", SERVE, "sh", *texts)
+    variables = {
+        "ca_rotation_provider": "files",
+        "ca_rotation_old": "root",
+        "ca_rotation_old_file": str(authority.ca_file),
+        "ca_rotation_directory": str(directory / "ca-rotation"),
+    }
+    return [*build_command("rotate_root_ca", directory), "--check", "-e", json.dumps(variables)]
 
 
 def measure_real(directory: Path, count: int, repeats: int) -> Iterator[Row]:
@@ -54,6 +79,9 @@ def measure_real(directory: Path, count: int, repeats: int) -> Iterator[Row]:
         for what, command, goal in (("assess_hosts", view, 1.5), ("a rollout that changes nothing", rollout, 2.5)):
             pairs = [(run_with_new_connections(command), run_with_new_connections(ping)) for _ in range(repeats)]
             yield ratio(f"{what}, {count} hosts, vs ansible -b -m ping", pairs, goal)
+        search = prepare_search(directory, hosts)
+        pairs = [(run_with_new_connections(search), run_with_new_connections(view)) for _ in range(repeats)]
+        yield ratio(f"the users of a root, {count} hosts, vs assess_hosts", pairs, 2.0)
 
 
 def measure_simulated(directory: Path) -> Iterator[Row]:

@@ -138,5 +138,5 @@ def list_restarts(run: Run, *, is_done: bool = False) -> list[Notice]:
     names = "; ".join(f"{service} on {join_names(hosts, 2)}" for service, hosts in sorted(hosts_by_service.items()))
     advice = "Restart those that connect to a server of this CA"
     if not is_done:
-        advice += ", or list them in trust_store_environment_services"
+        advice += ". The run restarts only those in trust_store_environment_services, where Vault must not be"
     return [Notice(f"These services may read their roots only at their start: {names}. {advice}.")]
