@@ -70,7 +70,32 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: activate
 
-- name: Step 6 - Reissue the host certificates
+- name: Step 6 - Update the CA files after the operator's activation tasks
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.trust_again | default('!all') }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Add the intermediates that did not exist before
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: update_files
+
+- name: Step 7 - Check the certificates that the CA issues
+  hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') }}"
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars: *controller
+  module_defaults: *connection
+  tasks:
+    - name: Verify test certificates with the new root alone
+      ansible.builtin.import_role:
+        name: custodes.security_dr.ca_rotation
+        tasks_from: check_signing
+
+- name: Step 8 - Reissue the host certificates
   hosts: "{{ hostvars['localhost'].__ca_rotation.plays.renew | default('!all') }}"
   strategy: ansible.builtin.linear
   become: true
@@ -83,7 +108,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: reissue
 
-- name: Step 7 - Reissue the certificates in Kubernetes
+- name: Step 9 - Reissue the certificates in Kubernetes
   hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') }}"
   strategy: ansible.builtin.linear
   connection: local
@@ -96,7 +121,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: cert_manager
 
-- name: Step 8 - Find the remaining users of the old root
+- name: Step 10 - Find the remaining users of the old root
   hosts: "{{ hostvars['localhost'].__ca_rotation.plays.search_again | default('!all') }}"
   strategy: ansible.builtin.linear
   become: true
@@ -108,7 +133,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: search_again
 
-- name: Step 9 - Verify every server
+- name: Step 11 - Verify every server
   hosts: "{{ hostvars['localhost'].__ca_rotation.plays.controller | default('!all') }}"
   strategy: ansible.builtin.linear
   connection: local
@@ -121,7 +146,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: verify
 
-- name: Step 10 - Remove the retired root from every host
+- name: Step 12 - Remove the retired root from every host
   hosts: "{{ hostvars['localhost'].__ca_rotation_verified.plays.remove | default('!all') }}"
   strategy: ansible.builtin.linear
   become: true
@@ -133,7 +158,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: remove_root
 
-- name: Step 11 - Verify every server after the retirement
+- name: Step 13 - Verify every server after the retirement
   hosts: "{{ hostvars['localhost'].__ca_rotation_verified.plays.controller | default('!all') }}"
   strategy: ansible.builtin.linear
   connection: local

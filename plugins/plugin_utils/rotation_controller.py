@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation 
     signing,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.answers import TIMEOUT
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles, Keeper
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.issued import Issued
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.result import Evidence, build_result
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
@@ -110,6 +111,7 @@ class ControllerSteps:
             "plays": {name: selected or NO_HOSTS for name, selected in plays.items()},
             "trust": {host.name: hosts.plan_trust(rotation, host) for host in prepared},
             "needs_old_root": hosts.needs_old_root(rotation),
+            "has_activate_tasks": rotation.has_activate_tasks,
         }
 
     def _record_kit(self, run: Run) -> None:
@@ -127,6 +129,16 @@ class ControllerSteps:
     def _require_trust(self, run: Run) -> None:
         roots = {host: self._get(host, _TRUSTED).get("root") for host in self._rotation.hosts}
         signing.require_trust(run, [host for host, root in roots.items() if root == self._rotation.new_root])
+
+    def plan_update(self) -> Result:
+        """Read the CAs that the operator's tasks have created, and select the hosts whose files need them."""
+        run = self._open()
+        is_changed = planning.prepare_files(run, is_final=True)
+        self._record_kit(run)
+        following = [host.name for host in run.hosts if CaFiles(self._rotation, host).select(Keeper.THIS_RUN)]
+        planned = to_plain(self._get("localhost", "__ca_rotation"))
+        plays = {**planned["plays"], "trust_again": following or NO_HOSTS}
+        return {**planned, "changed": is_changed, "rotation": self._rotation.to_dict(), "plays": plays}
 
     def check_signing(self) -> Result:
         """Check the certificates that the CA issues now."""

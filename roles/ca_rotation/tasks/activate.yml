@@ -10,14 +10,6 @@
     step: sign
   register: __ca_rotation_signed
 
-- name: Run the operator's tasks to sign with the new root
-  ansible.builtin.include_tasks: "{{ ca_rotation_activate_tasks | custodes.security_dr._operator_path('tasks') }}"
-  when: ca_rotation_activate_tasks | length > 0 and not __ca_rotation_state.is_recovery
-
-- name: Issue the test certificates of ca_rotation_probes
-  ansible.builtin.include_tasks: probe.yml
-  when: ca_rotation_probes | length > 0
-
-- name: Check that the CA signs with the new root
-  custodes.security_dr._ca_rotation:
-    step: check_signing
+- name: Let the operator's tasks activate the new root
+  ansible.builtin.include_tasks: own_activation.yml
+  when: __ca_rotation.has_activate_tasks

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import re
 from enum import Enum, auto
 from typing import Any
 
@@ -155,8 +156,8 @@ def name_old_root(rotation: Rotation, host: Host) -> str:
     if root in host.settings.root_names:
         return host.settings.root_names[root]
     names = [os.path.basename(file.path) for file in list_anchors(rotation, host) if file.certificates == [root]]
-    is_adoptable = len(names) == 1 and names[0].endswith(".crt") and names[0][:-4].replace("-", "").isalnum()
-    return names[0][:-4] if is_adoptable and not rotation.is_listed_call else rotation.old_name
+    is_adoptable = len(names) == 1 and re.fullmatch(r"(?a)[^\W_][\w.-]{0,99}\.crt", names[0])
+    return names[0].removesuffix(".crt") if is_adoptable and not rotation.is_listed_call else rotation.old_name
 
 
 def list_anchors(rotation: Rotation, host: Host) -> list[File]:

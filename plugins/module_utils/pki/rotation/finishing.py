@@ -80,7 +80,8 @@ def retire(run: Run, cas: Sequence[Ca]) -> bool:
     replaced = [old for old, _new in intermediates.list_replaced(rotation, cas) if not old.is_in_use]
     mount = rotation.settings.mount
     dependents = Dependents(vault.client, mount, run.terminal.warn, [ca.issuer.id for ca in replaced])
-    is_changed = VaultPki(vault.client.request, mount, dependents.require_none).retire(rotation.old_name)
+    pki = VaultPki(vault.client.request, mount, dependents.require_none)
+    is_changed = not rotation.is_old_lost and pki.retire(rotation.old_name)
     for ca in (ca for ca in replaced if ca.issuer.can_issue):
         vault.open_mount(ca.mount).stop_issuing(ca.issuer)
         is_changed = True

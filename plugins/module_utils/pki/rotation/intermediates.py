@@ -65,7 +65,7 @@ def map_successors(rotation: Rotation, cas: Sequence[Ca]) -> dict[str, str]:
         else:
             # The mounts of a lost CA were rebuilt, so only the name can tell.
             namesakes = [ca for ca in new if parse(ca.certificate).subject == parse(pem).subject]
-            candidates = (namesakes or new) if rotation.is_recovery else []
+            candidates = (namesakes or new) if rotation.is_recovery or rotation.is_old_lost else []
         if len(candidates) == 1:
             successors[pem] = candidates[0].certificate
     return successors | {old.certificate: new.certificate for old, new in list_replaced(rotation, cas)}

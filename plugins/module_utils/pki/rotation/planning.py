@@ -77,7 +77,7 @@ def plan(run: Run) -> bool:
         return False
     _forecast(run, cas)
     is_changed = False
-    if run.vault and not rotation.is_recovery:
+    if run.vault and not (rotation.is_recovery or rotation.is_old_lost):
         is_changed = roots.create_new(rotation, run.vault, check_mode=run.check_mode)
     if rotation.new_root:
         roots.check_roots(rotation)
@@ -91,8 +91,8 @@ def plan(run: Run) -> bool:
         return is_changed
     if run.vault:
         is_changed |= intermediates.prepare(run.vault, rotation)
-    _prepare_files(run)
-    return run.update_controller(removes_old=False) or is_changed
+    # The operator's tasks may still create the successors.
+    return prepare_files(run, is_final=not rotation.has_activate_tasks) or is_changed
 
 
 def _identify_lost_root(run: Run, chains: Sequence[Sequence[str]]) -> None:
@@ -190,8 +190,11 @@ def _describe_offer(offered: Sequence[User]) -> str:
     return " and ".join(works[remedy].format(count) for remedy, count in counts.items() if count)
 
 
-def _prepare_files(run: Run) -> None:
-    """Read the CRLs that files need. Raises CaError if the run has nothing to add to a file."""
+def prepare_files(run: Run, *, is_final: bool) -> bool:
+    """Read the CRLs that files need, and update the controller's files. Return whether one of those has changed.
+
+    Raises CaError if all new CAs exist, but the run has nothing to add to a file.
+    """
     rotation, cas = run.rotation, run.read_cas()
     needs_crls, lacking = False, []
     for host in run.places:
@@ -200,12 +203,12 @@ def _prepare_files(run: Run) -> None:
         lacking += [f"{host.name}:{file.path}" for file in files.list_lacking()]
     if run.vault and needs_crls:
         rotation.crls = {ca.certificate: run.vault.read_crl(ca) for ca in cas if ca.certificate in rotation.crls}
-    if not lacking:
-        return
-    problem = (
-        f"These files trust an old intermediate, whose successor is not known yet: {join_names(lacking)}. Add the new "
-        "intermediate or the new root to them yourself, or name them in ca_rotation_leave_out."
-    )
-    if not rotation.is_listed_call:
-        raise CaError(f"{problem} {roots.UNCHANGED}")
-    run.terminal.warn(problem)
+    if lacking and is_final:
+        problem = (
+            f"These files trust an old intermediate whose successor is not known: {join_names(lacking)}. Add the new "
+            "intermediate or the new root to them yourself, or name them in ca_rotation_leave_out."
+        )
+        if not rotation.is_listed_call:
+            raise CaError(f"{problem} No certificate was reissued.")
+        run.terminal.warn(problem)
+    return run.update_controller(removes_old=False)

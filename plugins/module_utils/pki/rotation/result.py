@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import json
+import shlex
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
@@ -48,7 +50,7 @@ def build_result(run: Run, evidence: Evidence) -> Report:
         headline,
         f"The CA signs with {rotation.settings.new}, and {rotation.old_name or 'the lost root'} {fate}.",
         attention=attention,
-        facts=list(_iter_facts(run, evidence.findings)),
+        facts=list(_iter_facts(run, evidence)),
         next_steps=list(_iter_next_steps(run)),
     )
 
@@ -81,8 +83,8 @@ def _list_files(run: Run, keepers: Sequence[Keeper], *, needs_crls: bool = False
     return names
 
 
-def _iter_facts(run: Run, findings: Sequence[verifiers.Finding]) -> Iterator[Fact]:
-    rotation = run.rotation
+def _iter_facts(run: Run, evidence: Evidence) -> Iterator[Fact]:
+    rotation, findings = run.rotation, evidence.findings
     followed = len(_list_files(run, [Keeper.THIS_RUN]))
     stores = f"The trust stores of {len(rotation.hosts)} hosts" if rotation.hosts else "The ConfigMaps"
     yield Fact("Trust", f"{stores} and {followed} more files have the new root.")
@@ -97,6 +99,8 @@ def _iter_facts(run: Run, findings: Sequence[verifiers.Finding]) -> Iterator[Fac
         yield Fact("Clients", f"{proven} of {len(findings)} servers that ask for a certificate passed the comparison.")
     else:
         yield Fact("Clients", "No server asked for a client certificate of this CA.")
+    if left_out := [user for user in evidence.users if user.handling is Handling.LEFT_OUT]:
+        yield Fact("Others", f"You have left out {_name(left_out)}.")
     if gaps := run.list_gaps():
         yield Fact("Caution", f"{len(gaps)} parts of the estate were not searched. The plan names them.")
 
@@ -113,6 +117,14 @@ def _iter_next_steps(run: Run) -> Iterator[Fix]:
     elif rotation.is_recovery:
         yield Fix("If the lost key may be stolen, remove the lost root now, as the runbook ca-lost.md describes.")
     else:
-        names = {"ca_rotation_new": rotation.settings.new, "ca_rotation_retire": rotation.old_name}
-        command = format_playbooks("rotate_root_ca", inventory=run.inventories, **names)
-        yield Fix("When nothing needs the old root any more, retire it with the same variables:", command)
+        advice = "When nothing needs the old root any more, add your other options to this command, which retires it:"
+        yield Fix(advice, _format_retirement(run))
+
+
+def _format_retirement(run: Run) -> str:
+    """The command repeats the decisions, because the operator may have typed them."""
+    settings = run.rotation.settings
+    names = {"ca_rotation_new": settings.new, "ca_rotation_retire": run.rotation.old_name}
+    command = format_playbooks("rotate_root_ca", inventory=run.inventories, **names)
+    decisions = {"ca_rotation_files": settings.files, "ca_rotation_leave_out": settings.leave_out}
+    return f"{command} -e {shlex.quote(json.dumps(decisions))}" if any(decisions.values()) else command

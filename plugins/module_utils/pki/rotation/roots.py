@@ -10,9 +10,11 @@ from contextlib import suppress
 from pathlib import Path
 
 from ...base.disk.files import explain, new_file, read_regular
-from ...base.errors import CaError
+from ...base.errors import CaError, VaultPermissionError
 from ...base.text_files import decode_certificates
 from ...base.untrusted import MAX_BYTES
+from ...vault_api.mounts.pki import find_mounts
+from ...vault_api.survey import Survey
 from ..authority import NewRoot
 from ..chain import Bundle, verify_chain
 from ..dependents import find_below
@@ -56,7 +58,7 @@ def read_from_files(rotation: Rotation) -> None:
 def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
     """Read the roots of the provider ``vault_pki``. Raises CaError and VaultError."""
     settings = rotation.settings
-    if not settings.old and not settings.endpoints:
+    if not rotation.is_listed_call:
         settings.mount = _choose_mount(vault, settings.mount)
     pki = VaultPki(vault.client.request, settings.mount)
     rows = pki.describe_issuers()
@@ -78,6 +80,9 @@ def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
         return
     rotation.old_name = settings.old or settings.retire or _choose_old(rotation, pki)
     old = by_reference.get(rotation.old_name)
+    if old is None and new and settings.retire and settings.old_file:
+        rotation.old_roots, rotation.is_old_lost = [read_root_file(settings.old_file)], True
+        return
     if old is None:
         raise CaError(
             f"{settings.mount} has no issuer {rotation.old_name}. Available issuers: {names}. Nothing was changed."
@@ -99,10 +104,14 @@ def _signs(root: str, active: dict[str, str] | None) -> bool:
 
 def _choose_mount(vault: VaultCas, mount: str) -> str:
     """Return the only mount that has the key of a root, unless the given one has such a key."""
-    with_root = [issuer.mount for issuer in vault.list_issuers(mount) if is_root(issuer.certificate)]
-    own = [path.removeprefix(vault.namespace).rstrip("/") for path in with_root if path.startswith(vault.namespace)]
-    candidates = [one for one in dict.fromkeys(own) if _list_roots(VaultPki(vault.client.request, one))]
-    if mount != "pki" or mount in candidates or not candidates:
+    if mount != "pki":
+        return mount
+    paths = find_mounts(Survey(vault.client), has_namespaces=False, start=vault.namespace).paths
+    candidates = []
+    for path in (path.removeprefix(vault.namespace).rstrip("/") for path in paths):
+        with suppress(VaultPermissionError):
+            candidates += [path] if _list_roots(VaultPki(vault.client.request, path)) else []
+    if mount in candidates or not candidates:
         return mount
     if len(candidates) > 1:
         raise CaError(

@@ -58,6 +58,7 @@ class Rotation:
         cas: the intermediates that Vault or a host has shown.
         successors: the new intermediate that takes the place of an old one.
         crls: the CRL of each new CA in Vault, or "" if no file needs it.
+        is_old_lost: whether the run retires a root that a rebuilt Vault does not have.
         is_retiring: whether the retirement is confirmed, and no server still needs the old root.
         scanned: the fingerprints of the certificates that the listed endpoints had at the start.
         has_old_endpoints: whether one of those did not verify with the new root.
@@ -73,6 +74,7 @@ class Rotation:
     successors: dict[str, str] = field(default_factory=dict)
     crls: dict[str, str] = field(default_factory=dict)
     is_old_retired: bool = False
+    is_old_lost: bool = False
     is_retiring: bool = False
     scanned: list[str] = field(default_factory=list)
     has_old_endpoints: bool = False
@@ -87,8 +89,8 @@ class Rotation:
 
     @property
     def has_activate_tasks(self) -> bool:
-        """Whether the operator's tasks run. In a recovery, they might re-sign a stolen key."""
-        return bool(self.settings.activate_tasks) and not self.is_recovery
+        """Whether the operator's tasks run. After the loss of a CA, they might re-sign a stolen key."""
+        return bool(self.settings.activate_tasks) and not (self.is_recovery or self.is_old_lost)
 
     @property
     def changes_issuers(self) -> bool:

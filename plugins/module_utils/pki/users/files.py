@@ -13,6 +13,7 @@ import time
 from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from itertools import islice
 
 from ...base.text_files import decode_text, detect_encoding
 from .found import CERTIFICATE, CRL, File, to_pem
@@ -91,11 +92,11 @@ def walk(directories: Iterable[str], gaps: list[str]) -> Iterator[str]:
     pending = deque((path, 1) for path in dict.fromkeys(map(os.path.realpath, directories)))
     while pending:
         directory, depth = pending.popleft()
-        if count > MAX_ENTRIES or time.monotonic() > deadline:
-            gaps.append(f"The search of the files reached its limit in {directory}.")
-            return
         for entry in _list_entries(directory, gaps):
             count += 1
+            if count > MAX_ENTRIES or time.monotonic() > deadline:
+                gaps.append(f"The search of the files reached its limit in {directory}.")
+                return
             with suppress(OSError):
                 if entry.is_file(follow_symlinks=False) and not entry.name.endswith(_CODE):
                     yield entry.path
@@ -106,7 +107,7 @@ def walk(directories: Iterable[str], gaps: list[str]) -> Iterator[str]:
 def _list_entries(directory: str, gaps: list[str]) -> list[os.DirEntry[str]]:
     try:
         with os.scandir(directory) as entries:
-            return [entry for entry, _number in zip(entries, range(MAX_ENTRIES + 1))]
+            return list(islice(entries, MAX_ENTRIES + 1))
     except PermissionError:
         gaps.append("Some files cannot be read without root.")
     except OSError:

@@ -1,0 +1,8 @@
+---
+- name: Issue the test certificates of ca_rotation_probes
+  ansible.builtin.include_tasks: probe.yml
+  when: ca_rotation_probes | length > 0
+
+- name: Check that the CA signs with the new root
+  custodes.security_dr._ca_rotation:
+    step: check_signing

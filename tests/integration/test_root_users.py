@@ -1,0 +1,184 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A rotation that is told only the new root's name and the renewal, with a root and an intermediate in a real Vault.
+
+The host is a directory on this machine, so its server is a listed endpoint. tests/pki/test_estates.py has real hosts.
+"""
+
+import json
+import re
+from contextlib import ExitStack
+
+import pytest
+import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import (
+    finishing,
+    intermediates,
+    planning,
+    signing,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.family import parse, split_pems
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.vault_cas import VaultCas
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
+from integration.test_ca_rotation import HERE, NO_SEARCH, ROTATE
+from lab.mutual_tls import MutualTlsServer
+from lab.pki import write_private
+from lab.playbook import Playbook
+from unit.pki.rotations import make_rotation
+from unit.pki.test_root_users import Terminal
+
+pytestmark = pytest.mark.both_products(extra_on_vault=True)
+
+
+class Ca:
+    """The root `root-1` in `pki_root`, and an intermediate with the role `servers` in `pki_int`."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.client = VaultClient(Connection(cluster.addresses[0], ca_cert=str(cluster.ca_file)), cluster.root_token)
+        for mount in ("pki_root", "pki_int"):
+            self.client.request("DELETE", f"sys/mounts/{mount}")
+            self.write(f"sys/mounts/{mount}", type="pki", config={"max_lease_ttl": "87600h"})
+        names = {"issuer_name": "root-1", "common_name": "root-1"}
+        self.root = self.write("pki_root/root/generate/internal", **names, ttl="1000h", key_type="ec")["certificate"]
+        csr = self.write("pki_int/intermediate/generate/internal", common_name="sub", key_type="ec")["csr"]
+        limits = {"max_path_length": 0, "organization": "Example"}
+        signed = self.write("pki_root/root/sign-intermediate", csr=csr, common_name="sub", ttl="500h", **limits)
+        self.write("pki_int/intermediate/set-signed", certificate=f"{signed['certificate']}\n{self.root}")
+        self.write("pki_int/issuer/default", issuer_name="sub")
+        self.write("pki_int/roles/servers", allow_any_name=True, key_type="ec", ttl="24h", issuer_ref="sub")
+
+    def write(self, path, **body):
+        return self.client.request("POST", path, json=body).get("data")
+
+    def issue(self, name, ttl="24h"):
+        return self.write("pki_int/issue/servers", common_name=name, ip_sans="127.0.0.1", ttl=ttl)
+
+    def read_signing_root(self):
+        return parse(self.issue("probe", "1m")["ca_chain"][-1]).subject.rfc4514_string()
+
+    def open(self, directory, **settings):
+        rotation = make_rotation(new="root-2", key_type="ec", ttl="2000h", directory=str(directory), **settings)
+        rotation.hosts = []
+        run = Run(rotation, [], Host("controller", HostSettings(), Found()), VaultCas(self.client), Terminal(), None)
+        planning.begin(rotation, run.vault)
+        return run
+
+
+@pytest.fixture(scope="module")
+def cluster(lab):
+    new_cluster = lab.cluster("root-users", nodes=1, awskms=False)
+    new_cluster.initialize()
+    yield new_cluster
+    new_cluster.stop()
+
+
+@pytest.fixture
+def ca(cluster):
+    return Ca(cluster)
+
+
+def test_the_printed_settings_complete_a_rotation(ca, tmp_path):
+    host = tmp_path / "host"
+    host.mkdir()
+    for name in ("bundle.pem", "clients.pem"):
+        (host / name).write_text(ca.root)
+    issued = ca.issue("localhost")
+    write_private(
+        host / "server.pem", "\n".join([issued["private_key"], issued["certificate"], issued["issuing_ca"]]).encode()
+    )
+    ca.issue("partner.example.com")
+    host_variables = {
+        "ansible_connection": "local",
+        "ansible_python_interpreter": "{{ ansible_playbook_python }}",
+        "ansible_become": False,
+        "ca_rotation_bundle": str(host / "bundle.pem"),
+        "trust_store_system": False,
+        "trust_store_bundles": [{"path": str(host / "bundle.pem")}],
+        "lab_server_file": str(host / "server.pem"),
+    }
+    (tmp_path / "inventory.json").write_text(json.dumps({"all": {"hosts": {"host-1": host_variables}}}))
+    address, ca_file, token = ca.cluster.addresses[0], str(ca.cluster.ca_file), ca.cluster.root_token
+    env = {"VAULT_ADDR": address, "VAULT_CACERT": ca_file, "VAULT_TOKEN": token}
+    with ExitStack() as stack:
+        server = stack.enter_context(MutualTlsServer(host / "server.pem", host / "clients.pem"))
+        variables = {
+            **NO_SEARCH,
+            "ca_rotation_directories": [str(host)],
+            "ca_rotation_new": "root-2",
+            "ca_rotation_key_type": "ec",
+            "ca_rotation_reissue_tasks": str(HERE / "reissue.yml"),
+            "ca_rotation_endpoints": [{"host": "127.0.0.1", "port": server.port}],
+            "lab_issue_url": f"{address}/v1/pki_int/issue/servers",
+            "lab_issue_token": token,
+            "lab_issue_ca": ca_file,
+        }
+        env["ANSIBLE_STDOUT_CALLBACK"] = "custodes.security_dr.brief"
+        rotate = Playbook(variables, tmp_path / "run", tmp_path / "inventory.json", ROTATE, env)
+        stopped = rotate.run()
+        assert (stopped.rc != 0, ca.read_signing_root()) == (True, "CN=root-1"), stopped.output
+        settings = yaml.safe_load("\n".join(re.findall(r"(?m)^ +(ca_rotation_\w+: .*)$", stopped.output)))
+        assert settings == {
+            "ca_rotation_files": [str(host / "clients.pem")],
+            "ca_rotation_replace_intermediates": True,
+            "ca_rotation_leave_out": [*NO_SEARCH["ca_rotation_leave_out"], "certificate:partner.example.com"],
+        }
+        rotated = rotate.run(**settings)
+    assert (rotated.rc, ca.read_signing_root()) == (0, "CN=root-2"), rotated.output
+    assert len(split_pems((host / "clients.pem").read_text())) == 2
+    assert "1 of 1 servers" in rotated.flat_output
+    assert token not in stopped.output + rotated.output
+
+
+def test_an_intermediate_gets_a_new_key_and_signs_only_after_the_activation(ca, tmp_path):
+    run = ca.open(tmp_path, replace_intermediates=True)
+    assert [planning.plan(run), planning.plan(run), ca.read_signing_root()] == [True, False, "CN=root-1"]
+    ((old, new),) = intermediates.list_replaced(run.rotation, run.read_cas())
+    assert new.issuer.key_id != old.issuer.key_id
+    assert "O=Example" in parse(new.certificate).subject.rfc4514_string()
+    assert [signing.activate(run), signing.activate(run), ca.read_signing_root()] == [True, False, "CN=root-2"]
+    # The old root is no longer the default, and the directory may be lost.
+    assert ca.open(tmp_path / "other").rotation.old_name == "root-1"
+
+    retiring = ca.open(tmp_path, retire="root-1")
+    planning.plan(retiring)
+    assert finishing.retire(retiring, retiring.read_cas())
+    assert [one.label for one in retiring.read_cas() if one.issuer.can_issue] == ["pki_root/root-2", new.label]
+
+
+def test_a_certificate_outside_of_the_inventory_counts_until_it_is_renewed_or_revoked(ca, tmp_path):
+    def list_outside(run):
+        return list(run.find_users(run.read_cas())[1].expiry_by_name)
+
+    ca.issue("renewed")
+    ca.issue("short", "2m")
+    ca.issue("partner")
+    ca.write("pki_int/revoke", serial_number=ca.issue("revoked")["serial_number"])
+    run = ca.open(tmp_path, replace_intermediates=True, leave_out=["certificate:*"])
+    assert list_outside(run) == ["partner", "renewed"]
+    planning.plan(run)
+    signing.activate(run)
+    ca.issue("renewed")
+    assert list_outside(run) == ["partner"]
+
+
+def test_a_role_that_still_signs_with_the_old_root_stops_the_reissue(ca, tmp_path):
+    run = ca.open(tmp_path, activate_tasks="tasks-that-forget-the-intermediate.yml")
+    planning.plan(run)
+    signing.activate(run)
+    with pytest.raises(CaError, match="pki_int/servers"):
+        signing.check_signing(run)
+
+
+@pytest.mark.parametrize(
+    "settings", [{"old": "root-1", "retire": "other"}, {"old": "root-2"}, {"old": "missing", "mount": "pki_root"}]
+)
+def test_wrong_names_are_refused(ca, tmp_path, settings):
+    with pytest.raises(CaError, match="Nothing was changed"):
+        planning.check_settings(ca.open(tmp_path, **{"mount": "pki_root", **settings}).rotation, check_mode=False)

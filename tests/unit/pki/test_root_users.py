@@ -1,0 +1,196 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The list of a root's users, and the decisions about them."""
+
+import json
+
+import pytest
+import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import (
+    finishing,
+    hosts,
+    planning,
+    servers,
+    user_report,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, HostSettings
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import Handling, list_host_users
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import File, Found, Listener, Service
+from unit.pki.rotations import make_rotation, pem
+from unit.pki.test_chain import DAY, make_cert
+
+OLD, NEW, OTHER = (make_cert(name, ca=True) for name in ("old", "new", "other"))
+SUB, NEW_SUB = make_cert("sub", OLD, ca=True), make_cert("new sub", NEW, ca=True)
+LEAF, NEW_LEAF = make_cert("leaf", SUB), make_cert("leaf", NEW_SUB)
+SYSTEM = "/etc/ssl/certs/ca-certificates.crt"
+LISTED = {"old": "old", "endpoints": [{"host": "127.0.0.1", "port": 1}]}
+
+
+def file(path, *pairs, **flags):
+    return File(path, [pem(pair) for pair in pairs], **{"is_appendable": True, **flags})
+
+
+def listener(*chain):
+    return Listener("127.0.0.1", 443, "nginx.service", "", [pem(pair) for pair in chain])
+
+
+def host(*files, listeners=(), services=(), **settings):
+    found = Found(list(files), list(listeners), list(services), SYSTEM, "/anchors")
+    return Host("web-1", HostSettings(**{"has_renewal": True, "manages_system": True, **settings}), found)
+
+
+class Terminal:
+    def __init__(self, *answers):
+        self.answers, self.reports = list(answers), []
+        self.show = self.reports.append
+
+    def ask(self, _question):
+        return self.answers.pop(0) if self.answers else None
+
+    def warn(self, _text):
+        pass
+
+    def read_settings(self):
+        commands = [step.command for step in self.reports[-1].next_steps if step.command.startswith("ca_rotation_")]
+        return {name.removeprefix("ca_rotation_"): one for name, one in yaml.safe_load("\n".join(commands)).items()}
+
+
+@pytest.fixture
+def start(tmp_path):
+    def create(one_host, *answers, root=OLD, **settings):
+        rotation = make_rotation(root, NEW, provider="files", directory=str(tmp_path), **settings)
+        return Run(rotation, [one_host], Host("controller", HostSettings(), Found()), None, Terminal(*answers), None)
+
+    return create
+
+
+@pytest.mark.parametrize(
+    ("found", "handling"),
+    [
+        (file("/a.pem", OLD), Handling.OPEN),
+        (file("/a.pem", SUB), Handling.OPEN),
+        (file("/a.pem", OLD, NEW), Handling.HANDLED),
+        (file("/a.pem", OLD, is_ours=True), Handling.HANDLED),
+        (file("/a.der", OLD, is_ours=True, is_appendable=False), Handling.OPEN),
+        (file(SYSTEM, OLD, is_system=True), Handling.HANDLED),
+        (file("/a.pem", LEAF, SUB, has_key=True), Handling.HANDLED),
+        (file("/a.pem", NEW_LEAF, NEW_SUB), None),
+        (file("/a.pem", OTHER), None),
+        (file("/a.pem", make_cert("old", ca=True)), None),
+        (file("/a.pem", make_cert("expired", OLD, valid_from=-2 * DAY, valid_until=-DAY)), None),
+    ],
+)
+def test_a_file_is_judged_by_its_signatures(found, handling):
+    users = list_host_users(make_rotation(OLD, NEW), host(found))
+    assert [user.handling for user in users] == ([handling] if handling else [])
+
+
+def test_a_file_with_only_an_intermediate_does_not_get_the_root():
+    rotation = make_rotation(OLD, NEW, files=["/*.pem"])
+    rotation.successors = {pem(SUB): pem(NEW_SUB)}
+    files = CaFiles(rotation, host(file("/sub.pem", SUB), file("/root.pem", OTHER, OLD)))
+    assert [edit["present"] for edit in files.build_request(removes_old=False)["edits"]] == [
+        [pem(SUB), pem(NEW_SUB)],
+        [pem(OLD), pem(NEW)],
+    ]
+    assert [edit["absent"] for edit in files.build_request(removes_old=True)["edits"]] == [[pem(SUB)], [pem(OLD)]]
+
+
+@pytest.mark.parametrize(("settings", "reloaded"), [({}, {"nginx.service"}), (LISTED, set())])
+def test_the_readers_of_the_system_roots_are_reloaded(settings, reloaded):
+    services = [Service("nginx.service"), Service("cron.service"), Service("fluent-bit.service", is_ours=True)]
+    found = host(file(SYSTEM, OLD, is_system=True, services=["nginx.service"]), services=services)
+    request = CaFiles(make_rotation(OLD, NEW, **settings), found).build_request(removes_old=False)
+    assert set(request["files_by_unit"]) == {*reloaded, "fluent-bit.service"}
+
+
+def test_a_service_that_keeps_its_roots_is_named(start):
+    services = [Service("prometheus.service", keeps_roots=True), Service("cron.service")]
+    (notice,) = user_report.list_restarts(start(host(file(SYSTEM, OLD, is_system=True), services=services)))
+    assert ("prometheus.service" in notice.text, "cron" in notice.text) == (True, False)
+
+
+def test_the_printed_settings_handle_the_open_users(start):
+    found = host(file("/etc/{{ 7*7 }}.pem", OLD), file("/etc/app.yml", OLD, is_appendable=False))
+    stopped = start(found)
+    with pytest.raises(CaError):
+        planning.plan(stopped)
+    settings = stopped.terminal.read_settings()
+    assert "{{" not in json.dumps(settings)
+    run = start(found, **settings)
+    planning.plan(run)
+    assert [user.handling for user in list_host_users(run.rotation, found)] == [Handling.HANDLED, Handling.LEFT_OUT]
+
+
+@pytest.mark.parametrize(
+    ("settings", "answers", "goes_on"),
+    [
+        ({}, [], False),
+        (LISTED, [], True),
+        (LISTED, ["no", "no"], False),
+        ({}, ["yes"], True),
+        ({}, ["no", "skip"], True),
+    ],
+)
+def test_an_open_user_needs_a_decision(start, settings, answers, goes_on):
+    run = start(host(file("/a.pem", OLD)), *answers, **settings)
+    try:
+        planning.plan(run)
+    except CaError:
+        assert not goes_on
+    else:
+        assert goes_on
+    assert run.rotation.settings.files == (["/a.pem"] if answers == ["yes"] else [])
+
+
+def test_a_recovery_finds_the_lost_root(start):
+    system = file(SYSTEM, OLD, OTHER, is_system=True)
+    run = start(host(system, listeners=[listener(LEAF, SUB)]), root=None, is_recovery=True)
+    planning.plan(run)
+    assert run.rotation.old_roots == [pem(OLD)]
+    two_cas = host(system, listeners=[listener(LEAF, SUB), listener(make_cert("leaf", OTHER))])
+    with pytest.raises(CaError, match="ca_rotation_old_file"):
+        planning.plan(start(two_cas, root=None, is_recovery=True))
+
+
+def test_the_listeners_become_the_endpoints_of_the_detector(start, tmp_path):
+    planning.plan(start(host(file("/ca.pem", OLD, NEW), listeners=[listener(LEAF, SUB)])))
+    inventory = json.loads((tmp_path / "served-certificates.json").read_text())
+    entry = {"endpoint": "127.0.0.1:443", "server_name": "www.example.com", "ca_cert": "/ca.pem"}
+    assert inventory == {"all": {"hosts": {"web-1": {"host_detection_endpoints": [entry]}}}}
+
+
+def test_only_its_own_setting_retires_a_root_that_is_needed(start):
+    found = host(file("/client.pem", LEAF, SUB))
+    run = start(found, leave_out=["*"], retire="old")
+    with pytest.raises(CaError):
+        finishing.require_unneeded(run, list_host_users(run.rotation, found))
+    decided = start(found, retire="old", **run.terminal.read_settings())
+    finishing.require_unneeded(decided, list_host_users(decided.rotation, found))
+    assert decided.terminal.reports == []
+
+
+def test_the_old_root_is_removed_under_its_name_on_the_host(start):
+    anchor = file("/anchors/internal_ca.v1.crt", OLD, is_system=True)
+    plan = hosts.plan_trust(make_rotation(OLD, NEW), host(anchor))
+    assert [root["name"] for root in plan["final_roots"]] == ["internal_ca.v1", "new"]
+    with pytest.raises(CaError, match="/anchors/all"):
+        finishing.require_unneeded(start(host(file("/anchors/all.crt", OLD, OTHER, is_system=True))), [])
+
+
+@pytest.mark.parametrize(
+    ("after", "is_broken"),
+    [
+        ([listener(NEW_LEAF, NEW_SUB)], False),
+        ([listener(LEAF, SUB)], False),
+        ([listener(NEW_LEAF, SUB)], True),
+        ([], True),
+    ],
+)
+def test_a_renewal_that_breaks_a_listener_is_seen(after, is_broken):
+    before = host(listeners=[listener(LEAF, SUB)])
+    assert bool(servers.list_broken(make_rotation(OLD, NEW), before, after)) == is_broken

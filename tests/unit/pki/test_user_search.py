@@ -1,0 +1,149 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The search of a host for certificates, and the changes to the files that it finds."""
+
+import json
+import os
+import subprocess
+import sys
+import textwrap
+from pathlib import Path
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import select_port_patterns
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users import (
+    files,
+    follow,
+    listeners,
+    search,
+    services,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found, to_der
+from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
+from lab.mutual_tls import MutualTlsServer
+from unit.pki.rotations import pem
+from unit.pki.test_chain import make_cert
+
+OLD, NEW, OTHER = (pem(make_cert(name, ca=True)) for name in ("old", "new", "other"))
+NO_PORTS = ["*"]
+
+
+def keystore(der):
+    return b"\xfe\xed\xfe\xed\0\0\0\2\0\5X.509" + len(der).to_bytes(4, "big") + der + bytes(20)
+
+
+@pytest.mark.parametrize(
+    ("data", "is_appendable"),
+    [
+        (OLD.encode(), True),
+        (OLD.rstrip().encode(), True),
+        (f"# ours\n{OLD}\n# end\n".replace("\n", "\r\n").encode("utf-8-sig"), True),
+        (OLD.encode("utf-16"), False),
+        (to_der(OLD), False),
+        (keystore(to_der(OLD)), False),
+        (f"ca: |\n{textwrap.indent(OLD, '  ')}".encode(), False),
+        (f"<ca>\n{OLD}</ca>\n".encode(), False),
+        (json.dumps({"ca": OLD}).encode(), False),
+    ],
+)
+def test_a_root_is_found_by_its_content(data, is_appendable):
+    file = files.describe("/etc/anything", data)
+    assert (file.certificates, file.is_appendable) == ([OLD], is_appendable)
+
+
+def test_a_key_never_leaves_the_host(tmp_path):
+    pair = make_cert("server")
+    (tmp_path / "server.pem").write_bytes(pair.key_pem + pair.pem)
+    found = search.search(search.Request([str(tmp_path)], [], [], NO_PORTS), None, Proc(str(tmp_path)))
+    assert [(file.certificates, file.has_key) for file in found.files] == [([pem(pair)], True)]
+    assert pair.key_pem.decode().splitlines()[1] not in json.dumps(found.to_dict())
+    assert Found.from_dict(found.to_dict()) == found
+
+
+def test_the_walk_skips_links_and_pipes_and_reports_its_limit(tmp_path, monkeypatch):
+    (tmp_path / "deep").mkdir()
+    for name in ("a", "b", "deep/c"):
+        (tmp_path / name).write_text(OLD)
+    (tmp_path / "link").symlink_to(tmp_path)
+    os.mkfifo(tmp_path / "pipe")
+    assert sorted(map(os.path.basename, files.walk([str(tmp_path)], []))) == ["a", "b", "c"]
+    assert files.read_bytes(str(tmp_path / "pipe"), 100) == b""
+    monkeypatch.setattr(files, "MAX_ENTRIES", 3)
+    gaps = []
+    list(files.walk([str(tmp_path)], gaps))
+    assert len(gaps) == 1
+
+
+def test_the_files_of_our_agents_are_ours(tmp_path, monkeypatch):
+    monkeypatch.setattr(search, "AGENT_DIRECTORY", str(tmp_path / "custodes"))
+    (tmp_path / "custodes").mkdir()
+    for name in ("custodes/vault-ca.pem", "canary.pem", "custodes-ca-primary.pem", "other.pem"):
+        (tmp_path / name).write_text(OLD)
+    (tmp_path / "custodes/canary.json").write_text(json.dumps({"vault": {"ca_cert": str(tmp_path / "canary.pem")}}))
+    found = search.search(search.Request([str(tmp_path)], [], [], NO_PORTS), None, Proc(str(tmp_path)))
+    assert [file.path for file in found.files if not file.is_ours] == [str(tmp_path / "other.pem")]
+    assert len(found.files) == 4
+
+
+@pytest.mark.slow
+def test_a_service_names_files_through_its_configuration(tmp_path):
+    for name in ("included.pem", "relative.crt", "commented.pem", "environment.pem", "certs/site"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(OLD)
+    (tmp_path / "site.conf").write_text(f"ssl_client_certificate {tmp_path}/included.pem;\ncrt {tmp_path}/certs/")
+    (tmp_path / "app.cfg").write_text(f"include {tmp_path}/*.conf\nca = 'relative.crt'\n# {tmp_path}/commented.pem")
+    command = [sys.executable, "-c", "print(flush=True); input()", f"--config={tmp_path}/app.cfg"]
+    environment = {"SSL_CERT_FILE": f"{tmp_path}/environment.pem"}
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment) as process:
+        process.stdout.readline()
+        running = services.Running(services.Service("app"), [str(process.pid)])
+        services._inspect(Proc(), running)
+        process.communicate(b"\n")
+    named = {Path(path).name for path in running.files}
+    assert {"included.pem", "relative.crt", "environment.pem", "site"} <= named
+    assert "commented.pem" not in named
+
+
+def test_a_listener_is_found_with_its_chain(tmp_path):
+    pair = make_cert("server", names=("a.example.com", "*.b.example.com"))
+    (tmp_path / "server.pem").write_bytes(pair.key_pem + pair.pem)
+    (tmp_path / "clients.pem").write_text(OLD)
+    with MutualTlsServer(tmp_path / "server.pem", tmp_path / "clients.pem") as server:
+        (port,) = [port for port in listeners.list_ports(Proc(), [], []) if port.number == server.port]
+        (listener,) = listeners.contact({port: "web"}, {"web": [pem(pair)]}, [])
+        left_out = listeners.list_ports(Proc(), select_port_patterns("web-1", [f"web-*:{server.port}"]), [])
+    assert (listener.chain, listener.asks_clients, port.pid) == ([pem(pair)], True, str(os.getpid()))
+    assert port not in left_out
+    assert listeners.list_dns_names(pem(pair)) == ["a.example.com", "*.b.example.com"]
+
+
+def test_an_edit_keeps_the_other_content_and_the_mode(tmp_path):
+    file = tmp_path / "clients.pem"
+    file.write_text(f"# partner\n{OTHER}{OLD.rstrip()}")
+    file.chmod(0o640)
+    addition = follow.Edit(str(file), [OLD, NEW])
+    assert [follow.apply_edit(addition, check_mode=True), NEW in file.read_text()] == [True, False]
+    assert [follow.apply_edit(addition), follow.apply_edit(addition)] == [True, False]
+    assert follow.apply_edit(follow.Edit(str(file), [NEW], [OLD]))
+    assert (file.read_text(), file.stat().st_mode & 0o777) == (f"# partner\n{OTHER}{NEW}", 0o640)
+
+
+def test_a_reload_is_neither_lost_nor_repeated_and_never_a_restart(tmp_path, monkeypatch):
+    monkeypatch.setattr(follow, "MARKERS", str(tmp_path / "markers"))
+    (tmp_path / "ca.pem").write_text(OLD)
+    units = {unit: [str(tmp_path / "ca.pem")] for unit in ("nginx.service", "vault.service", "fluent-bit.service")}
+    calls = []
+
+    def systemctl(command):
+        if command[1] == "show":
+            return 0, "yes" if command[-1] == "nginx.service" else "no"
+        calls.append((command[1], command[-1]))
+        return 0, ""
+
+    with pytest.raises(TlsError):
+        follow.reload_units(units, ["fluent-bit.service"], lambda _command: (1, "failed"))
+    outcomes = [follow.reload_units(units, ["fluent-bit.service"], systemctl) for _run in range(2)]
+    assert calls == [("try-reload-or-restart", "nginx.service"), ("try-restart", "fluent-bit.service")]
+    assert outcomes[1] == {"vault.service": False}
