@@ -1,7 +1,7 @@
 ---
 # Saves what a Raft snapshot lacks beside the snapshots: configuration, units, certificates, plugins, and the datastores of the CAs.
 #
-#   ansible-playbook -i inventory custodes.security_dr.back_up_configuration -e @recovery.yml --ask-vault-pass
+#   ansible-playbook -i inventory custodes.security_dr.back_up_configuration -e @recovery.yml -e @secrets.yml --ask-vault-pass
 #
 # Run it after each deployment, and daily if you have a step-ca or a SPIRE server. See docs/guides/backups.md.
 #

@@ -1,7 +1,7 @@
 ---
 # List what has changed between two snapshots. Changes nothing.
 #
-#   ansible-playbook custodes.security_dr.diff_vault_snapshots -e @recovery.yml --ask-vault-pass -e vault_diff_old=2026-11-23T12:00:00Z
+#   ansible-playbook custodes.security_dr.diff_vault_snapshots -e @recovery.yml -e @secrets.yml --ask-vault-pass -e vault_diff_old=2026-11-23T12:00:00Z
 #
 # Its variables are in docs/reference/playbook-variables.md#diff_vault_snapshots.
 

@@ -3,7 +3,7 @@
 # is available. Guide: docs/guides/backups.md
 #
 #   ansible-playbook -i inventory custodes.security_dr.escrow_vault_snapshot -e vault_escrow_snapshot=/var/backups/vault/ \
-#     -e @escrow.yml --ask-vault-pass
+#     -e @escrow.yml -e @secrets.yml --ask-vault-pass
 #
 # Its variables are in docs/reference/playbook-variables.md#escrow_vault_snapshot.
 

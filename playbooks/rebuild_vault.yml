@@ -2,7 +2,7 @@
 # Rebuilds a cluster of the role vault_server from a configuration snapshot, and recovers it. It starts no backups.
 # If your recovery kit has saved servers, run its recover-vault.yml instead.
 #
-#   ansible-playbook -i inventory custodes.security_dr.rebuild_vault -e @recovery.yml --ask-vault-pass
+#   ansible-playbook -i inventory custodes.security_dr.rebuild_vault -e @recovery.yml -e @secrets.yml --ask-vault-pass
 #
 # The inventory needs the group `vault` with the old host names, and vault_api_addr for each host. Before it changes a host, the playbook lists the keys
 # that you must bring. It leaves a host with Raft data alone, so you can run it again. --check ends after that list.

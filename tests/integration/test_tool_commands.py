@@ -246,10 +246,10 @@ def test_ansible_vault_encrypts_and_shows_secrets(node, shell):
     (shell.home / "inventory/group_vars/all").mkdir(parents=True)
     shell.env |= {"ANSIBLE_VAULT_PASSWORD_FILE": "password", "EDITOR": "cp recovery.yml"}
     # The editor only starts if the output is a terminal.
-    shell.run(f"{find('ansible-vault create')} >&0")
-    shell.run(find("ansible-vault encrypt"))
+    shell.run(f"{find('ansible-vault create inventory')} >&0")
+    shell.run(f"{find('ansible-vault create secrets.yml')} >&0")
     shell.run(find("vault kv get -format=json"), {"PATH": seeded.canary})
-    for name in ("inventory/group_vars/all/secrets.yml", "recovery.yml", "NAME.vault"):
+    for name in ("inventory/group_vars/all/secrets.yml", "secrets.yml", "NAME.vault"):
         assert secret not in (shell.home / name).read_text()
         assert secret in shell.run(f"{find('ansible-vault view')} {name}")
 

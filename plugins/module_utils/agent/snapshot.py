@@ -163,7 +163,7 @@ def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: 
     return "".join(f"Warning: {warning}\n" for warning in warnings) + (
         f"Created {directory}. It may contain the credentials of the snapshot store. Next:\n"
         "  1. Move the directory to the Ansible controller, and fill in the lines marked TODO in recovery.yml.\n"
-        "  2. Encrypt the file: ansible-vault encrypt recovery.yml\n"
+        "  2. Move its secrets to secrets.yml, as its first lines describe: ansible-vault create secrets.yml\n"
         "  3. Keep the directory and the ansible-vault password with the key shares, outside of Vault.\n"
     )
 

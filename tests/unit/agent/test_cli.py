@@ -170,6 +170,7 @@ def test_recovery_kit_has_the_bucket_and_the_certificates(agent: Agent, tmp_path
     text = (kit / "recovery.yml").read_text()
     assert yaml.safe_load(text.replace("secret_key: !unsafe", "secret_key:"))["vault_recovery_store"] == bucket
     assert "!unsafe" in text
+    assert ("encrypt recovery.yml" in out, "secrets.yml" in out, "-e @secrets.yml" in text) == (False, True, True)
     assert "backup-token" not in text
     assert (kit / "vault-ca.pem").read_text() == "certificate"
     assert {file.stat().st_mode & 0o777 for file in kit.iterdir()} == {0o600}

@@ -44,7 +44,10 @@ VARIABLES = """\
 ---
 # Variables for recovering the cluster at {url}. Run this command in the directory that contains this file:
 #
-#   ansible-playbook -i inventory custodes.security_dr.recover_vault -e @recovery.yml --ask-vault-pass
+#   ansible-playbook -i inventory custodes.security_dr.recover_vault -e @recovery.yml -e @secrets.yml --ask-vault-pass
+#
+# Move each secret to the encrypted secrets.yml, and refer to it here, as in secret_id: "{{{{ vaulted_secret_id }}}}".
+# Do not encrypt this file, because ansible-core 2.22 would mask its names and addresses in all output.
 
 vault_recovery_snapshot: latest
 {source}
