@@ -1,7 +1,7 @@
 ---
 # Restore single secrets, policies, roles and keys from a snapshot to the live cluster, and change nothing else.
 #
-#   ansible-playbook custodes.security_dr.recover_vault_secrets -e @secrets.yml --ask-vault-pass -e vault_secrets_paths=secret/payments/db
+#   ansible-playbook custodes.security_dr.recover_vault_secrets -e @recovery.yml -e @secrets.yml --ask-vault-pass -e vault_secrets_paths=secret/payments/db
 #
 # With --check, the playbook ends after the comparison. See docs/reference/single-secrets.md.
 #
@@ -223,6 +223,16 @@
           custodes.security_dr._vault_report:
             job: restore
             result: "{{ __vault_secrets_result }}"
+            footer: "Page: {{ __vault_secrets_directory }}/comparison.html"
+          when: __vault_secrets_result.record_file is defined
+
+        - name: Add the result to the page
+          custodes.security_dr.safe_file:
+            path: "{{ __vault_secrets_directory }}/comparison.html"
+            content: "{{ __vault_secrets_shown | combine({'restore': __vault_secrets_result}) | custodes.security_dr.comparison_page | b64encode }}"
+            mode: "0600"
+          changed_when: false
+          no_log: true
           when: __vault_secrets_result.record_file is defined
 
 - name: Repeat the warnings about the variables

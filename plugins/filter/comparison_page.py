@@ -17,7 +17,9 @@ description:
 author: the custodes.security_dr authors (@custodes)
 options:
   _input:
-    description: Result of M(custodes.security_dr.vault_secrets_compare).
+    description:
+      - Result of M(custodes.security_dr.vault_secrets_compare).
+      - If its key C(restore) has the result of M(custodes.security_dr.vault_secrets_restore), that comes first.
     type: dict
     required: true
 """
@@ -40,9 +42,9 @@ _value:
 def comparison_page(result: Mapping[str, Any]) -> str:
     """Return the page."""
     from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
-    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.report import build_comparison
+    from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.report import build_page
 
-    return render_page(build_comparison(result))
+    return render_page(build_page(result))
 
 
 class FilterModule:

@@ -195,7 +195,7 @@ def test_the_refusal_and_the_remaining_work_are_reported(incident: Incident) -> 
     assert re.search(r"-max-versions=3 '+secret/pay/full;x'", output)
     assert "1 failed" in output
     assert "2 not confirmed" in output
-    assert f"vault write -f {APP}/secret-id" in output
+    assert f" write -f {APP}/secret-id" in output
 
 
 def test_the_unused_snapshot_of_a_recovery_is_reported(incident: Incident) -> None:
@@ -209,6 +209,7 @@ def test_the_record_has_the_versions_and_no_file_has_a_value(incident: Incident)
         name for name, text in {**files, "output": incident.run.output}.items() for one in secret_values if one in text
     ]
     assert "secret/pay/purged" in files["comparison.html"]
+    assert f" write -f {APP}/secret-id" in files["comparison.html"]
     assert [file.name for file in (incident.directory / "work").iterdir()] == ["node.lock"]
     first, *events = map(json.loads, files["record.jsonl"].splitlines())
     written = {event["path"]: event for event in events if event["event"] == "written"}

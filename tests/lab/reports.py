@@ -26,6 +26,7 @@ def check_both(report, page, color, sentences=(), commands=()):
     page_words = " ".join(html.unescape(re.sub("<[^>]*>", " ", page)).split())
     for sentence in sentences:
         assert (as_words(report).count(sentence), page_words.count(sentence)) == (1, 1), sentence
-    on_page = [html.unescape(text) for text in re.findall('<pre class="command">(.*)</pre>', page)]
+    blocks = re.findall('<pre class="command">([^<]*)</pre>', page)
+    on_page = [line for block in blocks for line in html.unescape(block).splitlines()]
     on_screen = [line.strip() for line in as_text(report).splitlines() if line.strip() in on_page]
     assert on_screen == on_page == list(commands)

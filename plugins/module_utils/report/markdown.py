@@ -39,9 +39,8 @@ def _iter_blocks(report: Report) -> Iterator[str]:
 
 def _format_item(text: str, fix: Fix) -> Iterator[str]:
     yield escape_markdown(f"{text} {fix.advice}".strip())
-    if fix.command:
-        # No text can end an indented block within its line.
-        yield f"    {escape_line(fix.command)}"
+    # No text can end an indented block within its line.
+    yield "\n".join(f"    {escape_line(command)}" for command in fix.commands)
 
 
 def _format_section(section: Section) -> Iterator[str]:

@@ -57,6 +57,23 @@ class Fix:
         """Return the step as one text, for a record."""
         return f"{self.advice} {self.command}".strip()
 
+    @property
+    def commands(self) -> Sequence[str]:
+        """The lines to show below the advice."""
+        return [self.command] if self.command else []
+
+
+@dataclass(frozen=True)
+class RepeatedFix(Fix):
+    """One next step for several objects, each with its own command."""
+
+    object_commands: tuple[str, ...] = ()
+
+    @property
+    def commands(self) -> Sequence[str]:
+        """The lines to show below the advice."""
+        return self.object_commands
+
 
 class Notice(NamedTuple):
     """A fact that is not a row."""

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from ..base.text import escape_line, wrap_line
@@ -45,7 +46,7 @@ def render_lines(report: Report) -> Iterator[Line]:
     if report.next_steps:
         yield from _format_heading("Next steps")
     for number, step in enumerate(report.next_steps, len(report.attention) + 1):
-        yield from _format_fix(Fix(step.advice or "Run:", step.command), f"[{number}] ")
+        yield from _format_fix(replace(step, advice=step.advice or "Run:"), f"[{number}] ")
 
 
 def render_facts(facts: Iterable[Fact]) -> Iterator[Line]:
@@ -56,16 +57,17 @@ def render_facts(facts: Iterable[Fact]) -> Iterator[Line]:
 
 def render_brief(report: Report) -> Iterator[Line]:
     """Yield the end of a long run: what needs attention, the headline, the facts and the next steps, but no section."""
+    report = share_fixes(report)
     yield Line("")
-    for notice in report.attention:
-        yield from _wrap(notice.text, "")
-        yield from _format_fix(notice.fix, "")
+    for number, notice in enumerate(report.attention, 1):
+        yield from _wrap(notice.text, f"{number}. ")
+        yield from _format_fix(notice.fix, "   ")
     for line in _wrap(f"{report.headline.text} {report.summary}".strip(), ""):
         yield Line(line.text, _COLORS.get(report.headline.level))
     yield from render_facts(report.facts)
     if report.next_steps:
         yield Line("Still to do:")
-    for number, step in enumerate(dict.fromkeys(report.next_steps), 1):
+    for number, step in enumerate(report.next_steps, len(report.attention) + 1):
         yield from _format_fix(step, f"  {number}. ")
 
 
@@ -81,9 +83,9 @@ def _format_heading(title: str) -> list[Line]:
 
 def _format_fix(fix: Fix, first: str = _INDENT) -> Iterator[Line]:
     yield from _wrap(fix.advice, first)
-    if fix.command:
+    for command in fix.commands:
         # A wrapped command could not be pasted.
-        yield Line(f"{_INDENT}  {escape_line(fix.command)}")
+        yield Line(f"{_INDENT}  {escape_line(command)}")
 
 
 def _format_section(section: Section) -> Iterator[Line]:

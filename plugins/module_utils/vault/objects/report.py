@@ -7,10 +7,16 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
-from ...report.model import Cell, Fact, Fix, Level, Notice, Report, Section, Table, Verdict
+from ...report.model import Cell, Fact, Fix, Level, Notice, RepeatedFix, Report, Section, Table, Verdict
 from .secrets_compare import MAX_LINES, NEWER, format_totals, list_omissions
+
+_CONFIRM = Fix(
+    "To restore an object that may grant access, run this again, and answer yes or list the object in "
+    "vault_secrets_confirm_grants."
+)
 
 
 def build_comparison(result: Mapping[str, Any]) -> Report:
@@ -46,7 +52,7 @@ def build_restore(result: Mapping[str, Any]) -> Report:
     counts += Counter({"not confirmed": len(skipped), "not tried": result["untried"]})
     totals = ", ".join(f"{count} {outcome}" for outcome, count in counts.items())
     problems = [Notice(f"{row['path']}: {row['problem']}") for row in rows if row["problem"]]
-    refusals = [Notice(f"Not restored, because not confirmed: {', '.join(skipped)}.")] if skipped else []
+    refusals = [Notice(f"Not restored, because not confirmed: {', '.join(skipped)}.", _CONFIRM)] if skipped else []
     next_steps = list(_list_next_steps(rows))
     level = Level.DOUBTFUL if skipped or next_steps else Level.GOOD
     copies = [Notice(f"The previous content of {row['path']} is in {row['copy']}.") for row in rows if row["copy"]]
@@ -60,6 +66,18 @@ def build_restore(result: Mapping[str, Any]) -> Report:
     )
 
 
+def build_page(result: Mapping[str, Any]) -> Report:
+    """Return the report of a comparison. If it has a ``restore``, return that report, followed by the comparison."""
+    comparison = build_comparison(result)
+    if "restore" not in result:
+        return comparison
+    restore = build_restore(result["restore"])
+    sentences = [*comparison.scope, comparison.headline.text, *(f"{label}: {text}" for label, text in comparison.facts)]
+    notices = [*map(Notice, sentences), *comparison.attention]
+    (differences,) = comparison.sections
+    return replace(restore, sections=[*restore.sections, Section("Before the restore", (), notices, differences.table)])
+
+
 def _list_next_steps(rows: Sequence[Mapping[str, Any]]) -> Iterator[Fix]:
     """Yield each advice once, followed by the commands of its objects."""
     groups = defaultdict(list)
@@ -68,6 +86,5 @@ def _list_next_steps(rows: Sequence[Mapping[str, Any]]) -> Iterator[Fix]:
             groups[row["fix"]["advice"]].append(row)
     for advice, group in groups.items():
         paths = ", ".join(row["path"] for row in group)
-        first, *others = dict.fromkeys(row["fix"]["command"] for row in group)
-        yield Fix(f"To do for {paths}: {advice}", first)
-        yield from (Fix(command=command) for command in others)
+        commands = dict.fromkeys(row["fix"]["command"] for row in group)
+        yield RepeatedFix(f"To do for {paths}: {advice}", object_commands=tuple(filter(None, commands)))

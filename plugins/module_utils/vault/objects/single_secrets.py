@@ -31,6 +31,7 @@ from ...vault_api.client import VaultClient
 from ...vault_api.login.generate_root import generate_root
 from ...vault_api.nodes.cluster_name import read_cluster_name
 from ...vault_api.nodes.health import read_health
+from ...vault_api.products import name_product
 from ..catalog.fetch import FetchResult
 from ..catalog.lineage import Relation, identify, identify_cluster, relate
 from ..catalog.request import Request
@@ -160,6 +161,7 @@ class Job:
                 "id": health.cluster_id,
                 "namespace": self.node.namespace,
             },
+            "product": health.product,
             "operator": {**taken_by(), **{name: token.get(name) for name in ("display_name", "entity_id")}},
         }
 
@@ -335,9 +337,10 @@ def run_restore(
             except CustodesError as error:
                 outcome = Outcome(FAILED, problem=str(error))
                 is_fatal = not isinstance(error, (SecretsError, *ITEM_ERRORS))
-            row = {**facts, **outcome._asdict(), "todo": str(outcome.todo)}
+            todo = replace(outcome.todo, command=name_product(outcome.todo.command, identity["product"]))
+            row = {**facts, **outcome._asdict(), "todo": str(todo)}
             record("written", **row)
-            rows.append({**row, "fix": asdict(outcome.todo)})
+            rows.append({**row, "fix": asdict(todo)})
             job.report(f"{number} of {len(chosen)}: {one.path}: {outcome.result}.")
             if is_fatal:
                 break

@@ -3,17 +3,21 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The screen and the page of a comparison or a restore of secrets say the same."""
 
+from contextlib import nullcontext
 from dataclasses import asdict
+from unittest.mock import Mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.filter.comparison_page import comparison_page
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.markdown import render_markdown
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import secrets_compare
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import secrets_compare, single_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.report import (
     build_comparison,
     build_restore,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_write_back import Outcome
 from lab.reports import as_words, check_both
 
 POLICY = secrets_compare.Difference("sys/policies/acl/<app>", "policy", "missing", "deleted", "write", True)
@@ -65,3 +69,30 @@ def test_the_advice_for_30_objects_stands_once_with_each_command():
     report = build_restore({"objects": rows, "unconfirmed": ["pki/roles/web"], "untried": 2, "record_file": "r.jsonl"})
     sentences = ["60 restored, 1 failed, 1 not confirmed, 2 not tried", "Issue new ones:", "Update pinned versions."]
     check_both(report, render_page(report), "red", [*sentences, "It was not written.", "pki/roles/web"], commands)
+    assert len(report.next_steps) == 2
+    assert "\n".join(commands) in render_page(report)
+    assert "\n    ".join(commands) in render_markdown(report)
+
+
+def test_the_page_after_a_restore_has_its_result_and_the_comparison():
+    command = "vault write -f role/a/secret-id"
+    rows = [make_row("role/a", Fix("Issue new ones:", command))]
+    restore = {"objects": rows, "unconfirmed": ["role/b"], "untried": 0, "record_file": "r.jsonl"}
+    page = comparison_page(make_comparison(POLICY, limits=["Keys were not compared."], restore=restore))
+    sentences = ["1 restored, 1 not confirmed", "Issue new ones:", "vault_secrets_confirm_grants"]
+    check_both(build_restore(restore), page, "yellow", sentences, [command])
+    assert [text for text in ("sys/policies/acl/", "prod.snap", "Keys were not compared.") if text not in page] == []
+
+
+@pytest.mark.parametrize(("product", "program"), [("Vault", "vault"), ("OpenBao", "bao")])
+def test_a_command_has_the_program_of_the_live_cluster(monkeypatch, tmp_path, product, program):
+    """The clusters and the write are simulated."""
+    comparison = make_comparison(comparison_id="id")
+    monkeypatch.setattr(single_secrets, "_load", lambda _path: (comparison, [POLICY._replace(seen="absent")]))
+    outcome = Outcome("restored", todo=Fix("Issue new ones:", "vault write -f 'my vault write /secret-id'"))
+    monkeypatch.setattr(single_secrets, "Writer", lambda *_sides: Mock(write=lambda _one: outcome))
+    job = Mock(directory=tmp_path, open_sides=lambda *_arguments: nullcontext(Mock()))
+    job.identify.return_value = {"cluster": comparison["cluster"], "product": product}
+    (row,) = single_secrets.run_restore(job, "id", "1 prod", [POLICY.path], "", check_mode=False)["objects"]
+    assert row["fix"]["command"] == f"{program} write -f 'my vault write /secret-id'"
+    assert row["todo"].endswith(row["fix"]["command"])
