@@ -13,7 +13,7 @@ PROVEN, FAILED, NOT_TESTED = "proven", "failed", "not tested"
 TITLES = {
     SHARES: "Each key share is right",
     RESTORE: "The newest snapshot restores",
-    LOGIN: "The kit's login works",
+    LOGIN: "The recovery's login works",
     SECRET: "A secret can be read back",
     ESCROW: "The escrow replaces a lost KMS",
 }

@@ -203,7 +203,7 @@ class Comparison:
             if kind == probes.LOGINS:
                 # The administrator's token is from the present program, and has just worked.
                 total += 1 + baseline.has_kit_login
-                failed += ["the kit's login"] if baseline.has_kit_login and not self._accepts_kit(admin) else []
+                failed += ["the recovery's login"] if baseline.has_kit_login and not self._accepts_kit(admin) else []
             self._add(Tally(kind, total, failed), f"These are no longer among the {kind}")
 
     def _compare_access(self, old: Access, admin: VaultClient) -> None:

@@ -48,3 +48,7 @@ def test_the_playbook_that_fixes_two_checks_stands_once():
     failed = Check("failed", "It is outdated.", "protect_vault")
     report = build_report(make_record(login=failed, escrow=failed))
     check_both(report, render_page(report), "red", commands=["ansible-playbook custodes.security_dr.protect_vault"])
+
+
+def test_no_title_assumes_a_kit():
+    assert [row.title for row in build_report(make_record()).rows if "kit" in row.title] == []
