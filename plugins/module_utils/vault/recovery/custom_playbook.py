@@ -9,6 +9,7 @@ This is the core of the module vault_recovery_record. The collection's own playb
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ from .engine.journal import Journal
 from .engine.opening import open_journal
 from .report.builder import RunResult
 from .report.files import require_canary_step, write_record
+from .report.next_steps import Situation
 from .report.record import RECOVERED
 
 
@@ -63,8 +65,10 @@ class Recovery:
         is_recovered = run_result.status == RECOVERED
         if require_canaries and is_recovered and self.writes:
             require_canary_step(journal)
-        written = write_record(journal, run_result, now, logs)
         keeps_lock = not is_recovered and journal.may_have_changed_nodes()
+        if keeps_lock:
+            run_result = replace(run_result, situation=Situation(resume_directory=str(self.directory)))
+        written = write_record(journal, run_result, now, logs)
         return {"changed": self.writes, "journal": journal.data, "keeps_lock": keeps_lock, **written}
 
     def discard(self, now: datetime) -> dict[str, Any]:

@@ -92,6 +92,7 @@ class ChosenSnapshot(TypedDict, total=False):
     manifest: Manifest | None
     passport: object
     rekey: str | None
+    has_replayed_rekey: bool
     tampering: str
     escrow: str
     replay: Replay

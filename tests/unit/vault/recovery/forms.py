@@ -9,8 +9,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from lab.reports import as_words
 
 
-def html(record, directory="/x"):
-    return render_page(build_report(record, directory))
+def html(record):
+    return render_page(build_report(record))
 
 
 def markdown(record):

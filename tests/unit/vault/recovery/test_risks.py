@@ -80,7 +80,6 @@ def recorded(**dependencies: Any) -> dict[str, Any]:
         ({"key_counts": {"audit": 1}}, {}, "no manifest lists them", False),
         ({"passport": {"plugins": ["secret/x"]}}, {}, "external plugins secret/x", False),
         ({"passport": {"leases": {"db": 9, "auth/token": 1}}}, {}, "db: unknown of 9.", False),
-        ({"passport": {"leases": {"db": 3}}, **recorded(lease_expiry={"db": [NOW * 2] * 3})}, {}, "db: 0 of 3", False),
         (
             {"passport": {"leases": {"db": 8}}, **recorded(lease_expiry={"db": [NOW, NOW * 2]})},
             {},
@@ -97,11 +96,13 @@ def test_names_the_risk(snapshot: dict[str, Any], host: dict[str, Any], expected
     assert risk.stops is stops
 
 
-@pytest.mark.parametrize(("expiry", "is_detail"), [([NOW * 2] * 2, True), ([NOW, NOW * 2], False), ([], False)])
-def test_leases_get_no_caution_if_none_is_about_to_expire(expiry, is_detail):
-    snapshot = {"taken_at": TAKEN, "passport": {"leases": {"db": 2}}, **recorded(lease_expiry={"db": expiry})}
-    [risk] = find_risks(snapshot, {"n1": {}}, {}, NOW)
-    assert risk.is_detail is is_detail
+@pytest.mark.parametrize(("expiry", "stops"), [([NOW * 2] * 2, []), ([NOW, NOW * 2], [True]), ([], [False])])
+def test_leases_are_no_risk_if_none_is_about_to_expire(expiry, stops):
+    passport = {"leases": {"db": 2, "ssh": 1}}
+    snapshot = {"taken_at": TAKEN, "passport": passport, **recorded(lease_expiry={"db": expiry, "ssh": [NOW * 2]})}
+    risks = find_risks(snapshot, {"n1": {}}, {}, NOW)
+    assert [risk.stops for risk in risks] == stops
+    assert not any("ssh" in risk.message for risk in risks)
 
 
 @pytest.mark.parametrize(("offset", "stops"), [(60, []), (-61, [False]), (301, [True])])

@@ -4,16 +4,23 @@
 """The screen, the page and Markdown show one level, the same warnings and the same next steps."""
 
 import re
+from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import CAUTION, Level
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.failure_steps import fail
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Failure
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import read_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.result import build_report
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.snapshot_choice import (
+    describe_found,
+)
 from markdown_it import MarkdownIt
 from tools.checkout import ROOT
 from unit.vault.recovery.forms import html, markdown
-from unit.vault.recovery.test_page import Page, make_record, make_step
+from unit.vault.recovery.test_page import DATA, Page, make_record, make_step
+from unit.vault.recovery.test_steps import found
 
 RELEASED = sorted([*ROOT.glob("tests/released/*/recovery_record/*"), *ROOT.glob("tests/released/*/failover_record/*")])
 REKEY = make_record(steps=[make_step("Restore the snapshot", 0, 1, has_other_keys=True)])
@@ -25,7 +32,7 @@ SIGNS = {
 
 
 def assert_same_forms(record):
-    report = build_report(record, "/x")
+    report = build_report(record)
     lines = list(render_brief(report))
     page, text = html(record), markdown(record)
     [color] = {line.color for line in lines} - {None}
@@ -50,6 +57,44 @@ def test_a_released_record(path):
     assert [action for action in record["required_actions"] if action not in Page(html(record)).text] == []
 
 
-def test_a_restore_across_a_rekey():
-    level, [warning] = assert_same_forms(REKEY)
+@pytest.mark.parametrize(
+    "record", [REKEY, make_record(snapshot={**DATA["snapshot"], "rekey": "It is older."})], ids=["rollback", "empty"]
+)
+def test_a_restore_across_a_rekey(record):
+    level, [warning] = assert_same_forms(record)
     assert (level, "rekey" in warning) == (Level.DOUBTFUL, True)
+    assert [step["kind"] for step in record["next_steps"] if "rekey again" in step["advice"]] == ["handover"]
+
+
+@pytest.mark.parametrize(("rekey", "warns"), [("A later snapshot has other keys.", True), ("The log has it.", False)])
+def test_a_replayed_rekey_has_withdrawn_the_earlier_shares(start, rekey, warns):
+    base = replace(found(), rekey="A later snapshot has other keys.")
+    replayed = replace(base, base=base, rekey=rekey)
+    replayed.to_dict = lambda: {**DATA["snapshot"], "rekey": rekey}
+    record = make_record(snapshot=describe_found(start(), replayed))
+    assert ("rekey" in markdown(record)) is warns
+
+
+@pytest.mark.parametrize("restore", [None, "done"])
+def test_a_failed_run(start, capsys, restore):
+    context = start()
+    context.state.update(restore=restore)
+    context.run.locks = [{"item": "n1", "locked": True}]
+    context.run.failure = Failure("plan", "Step 2", "It was refused.", None, "RecoveryError")
+    fail(context)
+    record = read_record(next(context.directory.glob("recovery-*.json")))
+    _level, warnings = assert_same_forms(record)
+
+    report, steps = build_report(record), [step["advice"] for step in record["next_steps"]]
+    assert steps == [step.advice for step in report.next_steps]
+    shown = " ".join([*capsys.readouterr().out.split(), context.outcome["msg"]])
+    assert {shown.count(part) for part in (report.headline.text, report.summary, *warnings, *steps)} == {1}
+    assert (f"force_unlock to {context.run.holder['id']}" in steps[-1]) is bool(restore)
+    assert (str(context.directory) in steps[0]) is bool(restore)
+    assert ("changed no node" in record["problem"]) is not bool(restore)
+
+
+def test_the_steps_have_the_same_numbers_after_an_item_that_needs_attention():
+    record = make_record(kit_warnings=["The kit is old."], node_problems=["A plugin is missing."])
+    shown = "\n".join(line.text for line in render_brief(build_report(record)))
+    assert re.findall(r"(?m)^ *(\d)\. ", shown) == re.findall(r"(?m)^\\?\[(\d)", markdown(record)) == ["1", "2", "3"]

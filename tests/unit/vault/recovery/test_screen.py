@@ -139,10 +139,18 @@ def test_the_plan_shows_a_fact_once_and_the_record_has_the_details(start, capsys
     assert "minutiae" in html(with_plan)
 
 
-@pytest.mark.parametrize(("key_shares", "line"), [([], "Needs 3 key shares."), (["a", "b", "c"], "")])
-def test_the_plan_says_how_many_key_shares_to_bring(start, capsys, key_shares, line):
+@pytest.mark.parametrize("key_shares", [[], ["a", "b", "c"]])
+def test_the_plan_says_how_many_key_shares_to_bring(start, capsys, key_shares):
     context = start(key_shares=key_shares)
     context.run.key_threshold = 3
     one_plan.show(context, "Plan", [])
     one_plan.add_key_shares(context)
-    assert " ".join(capsys.readouterr().out.split()) == f"Plan {line}".strip()
+    assert " ".join(capsys.readouterr().out.split()) == "Plan Needs 3 key shares."
+
+
+@pytest.mark.parametrize("is_in_kit", [True, False])
+def test_the_review_says_to_write_the_file_that_its_command_needs(start, is_in_kit):
+    manifest = {"dependencies": {"audit_devices": [{"type": "file"}]}}
+    context = start(is_in_kit=is_in_kit)
+    (step,) = conclude(context, snapshot={**GOOD["snapshot"], "manifest": manifest}).next_steps
+    assert ("@lost-window.yml" in step.command, "Write lost-window.yml" in step.advice) == (not is_in_kit,) * 2

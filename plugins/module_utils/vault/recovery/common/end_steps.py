@@ -48,6 +48,7 @@ def describe_situation(context: Context) -> Situation:
     has_new_machines = "rebuild" in context.state and context.takes_over
     machines = "pods" if context.run.kubernetes else "hosts"
     is_usual_directory = context.directory in (Path.cwd() / "vault-recovery", Path.cwd() / "vault-failover")
+    has_locked_nodes = context.keeps_locks and any(lock.get("locked") for lock in context.run.locks)
     return Situation(
         is_in_kit=settings.is_in_kit,
         inventories=() if has_current_kit else settings.inventories,
@@ -55,6 +56,8 @@ def describe_situation(context: Context) -> Situation:
         new_machines=machines if has_new_machines else "",
         moves_clients=settings.is_failover and bool(settings.get(FailoverOptions).command),
         directory="" if is_usual_directory else str(context.directory),
+        resume_directory=str(context.directory) if context.keeps_locks else "",
+        lock_id=context.run.holder["id"] if has_locked_nodes else "",
     )
 
 

@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from ....base.errors import Code, CustodesError, RecoveryError, VaultError
+from ....report.terminal import render_brief
 from ....vault_api.nodes.cluster import read_cluster, wait_for
 from ....vault_api.server_log import search_log
 from ..engine import pod_locks
@@ -18,9 +19,11 @@ from ..engine.operations import get_host, on_nodes
 from ..engine.run import Failure, Operation, Run
 from ..engine.step import BaseStep, OnHosts, Work, skip_passed
 from ..report.diagnosis import explain_failure
-from ..report.record import FAILED
+from ..report.next_steps import iter_resumption
+from ..report.record import FAILED, RecoveryRecord
+from ..report.result import build_report
 from .address_check import describe_addresses
-from .end_steps import end_run
+from .end_steps import describe_situation, end_run
 
 
 def describe_failure(context: Context, step: BaseStep, error: CustodesError, title: str) -> Failure:
@@ -105,16 +108,24 @@ def fail(context: Context) -> None:
     if context.run.preparations:
         # A refusal speaks only for its own step.
         problem = problem.replace("Nothing was changed.", "No data was changed.")
+    problem = " ".join([problem, *_describe_changes(context, failure)])
     try:
         result = end_run(context, FAILED, problem, failure.title)
-        problem = result["record"]["problem"]
-        files = result.get("record_files", ["not written in check mode"])
-        record = f"The record is {', '.join(files)}."
     except CustodesError as error:
-        record = f"The record was not written: {context.hide(error)}"
-    sentences = [problem, *_describe_changes(context, failure), record, *_describe_locks(context)]
-    message = " ".join(filter(None, sentences))
+        steps = map(str, iter_resumption(describe_situation(context)))
+        message = " ".join([problem, f"The record was not written: {context.hide(error)}", *steps])
+    else:
+        _show_result(context, result["record"])
+        files = result.get("record_files", ["not written in check mode"])
+        message = f"{result['record']['problem']} The record is {', '.join(files)}."
     context.outcome.update(ended=True, failed=True, msg=message, error_type=failure.error_type, error_code=failure.code)
+
+
+def _show_result(context: Context, record: RecoveryRecord) -> None:
+    """Ansible shows the reason as the error of the task, so the result only refers to it."""
+    shown = context.clean(record.copy())
+    shown["problem"] = "The error below has the reason."
+    context.show(render_brief(build_report(shown)))
 
 
 def _describe_changes(context: Context, failure: Failure) -> Iterator[str]:
@@ -122,19 +133,8 @@ def _describe_changes(context: Context, failure: Failure) -> Iterator[str]:
     yield from context.run.preparations
     if not (has_changes or failure.was_rolled_back or context.run.preparations):
         yield "This run has changed no node."
-    if has_changes and not context.settings.is_drill:
-        yield "Fix the cause and run the playbook again: it continues from this step."
     if stopped := ", ".join(context.state.get("stopped", ())):
         yield f"This recovery has stopped the empty nodes {stopped}. The playbook starts them after the restore."
-
-
-def _describe_locks(context: Context) -> Iterator[str]:
-    run = context.run
-    if context.keeps_locks and any(lock.get("locked") for lock in run.locks):
-        yield (
-            f"The nodes stay locked. Run the playbook again with the same recovery directory, {context.directory}. To "
-            f"use another directory, set vault_recovery_force_unlock to {run.holder['id']}."
-        )
 
 
 class FailureStep(BaseStep):

@@ -59,9 +59,8 @@ def add(context: Context, facts: Iterable[Fact]) -> None:
 
 
 def add_key_shares(context: Context) -> None:
-    """Say how many key shares to bring, unless a variable has them."""
-    count = context.run.key_threshold
-    if count and not context.settings.key_shares:
+    """Say how many key shares the run needs."""
+    if count := context.run.key_threshold:
         add(context, [Fact("Needs", f"{count} key share{'s' * (count != 1)}.")])
 
 

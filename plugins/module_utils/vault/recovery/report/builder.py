@@ -121,6 +121,8 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
     }
     if replay := snapshot.get("replay"):
         record["snapshot"]["replay"] = replay
+    if snapshot.get("rekey") and not snapshot.get("has_replayed_rekey"):
+        record["snapshot"]["is_before_rekey"] = True
     if log_notes := snapshot.get("log_notes"):
         record["snapshot"]["log_notes"] = log_notes
     if passed_over := snapshot.get("passed_over"):

@@ -42,7 +42,7 @@ def write_record(
         problem = explain_failure(run_result.problem, journal.data.get("snapshot"), logs)
         run_result = replace(run_result, problem=problem)
     record = build_record(journal, run_result, now)
-    report = build_report(record, str(journal.directory))
+    report = build_report(record)
     result: dict[str, Any] = {"record": record, "summary": [line.text for line in render_lines(report)]}
     if not journal.writes:
         return result

@@ -12,10 +12,10 @@ from typing import Any
 
 from ....report.commands import format_playbook, format_variable
 from ....report.model import Fix
-from ....vault_api.products import OPENBAO, name_product
+from ....vault_api.products import name_product
 from ...snapshot.manifest import known_dependencies
-from .record import CERTIFICATE_STEP, HANDOVER, RECOVERED, REPAIR, ROUTINE, NextStep, RecoveryRecord
-from .summary import get_detail, is_lossless
+from .record import CERTIFICATE_STEP, HANDOVER, RECOVERED, REPAIR, RESUME, ROUTINE, NextStep, RecoveryRecord
+from .summary import get_detail, has_earlier_shares, has_replaced_other_keys, is_lossless
 
 _VALID_AGAIN = "Access that was withdrawn after the recovered state is valid again."
 
@@ -30,6 +30,8 @@ class Situation:
         new_machines: ``hosts`` or ``pods`` if these are new and replace production, or else "".
         moves_clients: vault_failover_command has moved the clients.
         directory: that of the record, if review_lost_window would not find it.
+        resume_directory: the only directory in which a failed recovery can continue, or "" if it starts again.
+        lock_id: the ID of the locks that a failed recovery leaves on the nodes, or "".
     """
 
     is_in_kit: bool = False
@@ -38,17 +40,23 @@ class Situation:
     new_machines: str = ""
     moves_clients: bool = False
     directory: str = ""
+    resume_directory: str = ""
+    lock_id: str = ""
 
 
 def plan_steps(record: RecoveryRecord, repairs: Sequence[Fix], situation: Situation) -> list[NextStep]:
     """Return each step once, for the record."""
-    kinds = dict.fromkeys(repairs, REPAIR)
-    if record["status"] == RECOVERED:
+    is_recovered = record["status"] == RECOVERED
+    kinds = {} if is_recovered else dict.fromkeys(iter_resumption(situation), RESUME)
+    kinds |= dict.fromkeys(repairs, REPAIR)
+    if has_earlier_shares(record):
+        kinds[_advise_on_shares(record)] = HANDOVER
+    if is_recovered:
         kinds |= dict.fromkeys(_iter_handover(record, situation), HANDOVER)
         kinds |= dict.fromkeys(_iter_routine(record, situation), ROUTINE)
     product = record["product"]
     return [
-        NextStep(kind=kind, advice=name_product(fix.advice, product), command=fix.command)
+        NextStep(kind=kind, advice=name_product(fix.advice, product), command=name_product(fix.command, product))
         for fix, kind in kinds.items()
     ]
 
@@ -78,17 +86,39 @@ def iter_repairs(journal: Mapping[str, Any]) -> Iterator[Fix]:
             "shares unseal the snapshot in it."
         )
     if snapshot.get("dropped_leases"):
-        program = "bao" if journal.get("product") == OPENBAO else "vault"
         yield Fix(
             "When the clients have logged in again, remove the accessors of the tokens that were left out. This also "
             "revokes their dynamic secrets:",
-            f"{program} write -f auth/token/tidy",
+            "vault write -f auth/token/tidy",
         )
     yield from (Fix(advice, rebuild.get("command", "")) for advice in rebuild.get("actions", ()))
     yield from map(Fix, rebuild.get("todo", ()))
     if journal.get("has_incomplete_takeover"):
         yield Fix("Finish the takeover, as the line about the backups describes.")
     yield from map(Fix, (journal.get("failover") or {}).get("actions", ()))
+
+
+def iter_resumption(situation: Situation) -> Iterator[Fix]:
+    """Yield the steps after a failure."""
+    advice = "Fix the cause, then run the same command again."
+    if situation.resume_directory:
+        advice += (
+            " The recovery continues from this step. The journal and the keys of the temporary cluster, if one was "
+            f"initialized, are in {situation.resume_directory}."
+        )
+    yield Fix(advice)
+    if situation.lock_id:
+        yield Fix(
+            "The nodes stay locked until a run with that directory finishes. To use another directory, set "
+            f"vault_recovery_force_unlock to {situation.lock_id}."
+        )
+
+
+def _advise_on_shares(record: RecoveryRecord) -> Fix:
+    advice = "If a rekey had withdrawn the key shares from the time of the snapshot, rekey again."
+    if has_replaced_other_keys(record):
+        advice += " Keep the replaced cluster's shares for its safety snapshot."
+    return Fix(advice)
 
 
 def _iter_handover(record: RecoveryRecord, situation: Situation) -> Iterator[Fix]:
@@ -121,8 +151,10 @@ def _advise_on_access(record: RecoveryRecord, situation: Situation) -> Fix:
             "own records (runbook lost-window.md)."
         )
     command = format_playbook("review_lost_window", is_in_kit=situation.is_in_kit)
+    advice = "Review the withdrawn access that is valid again (runbook lost-window.md):"
     if not situation.is_in_kit:
+        advice = "Write lost-window.yml (runbook lost-window.md), then review the access that is valid again:"
         command += " -e @lost-window.yml"
     if situation.directory:
         command += f" -e {shlex.quote(format_variable('vault_lost_window_recovery', situation.directory))}"
-    return Fix("Review the withdrawn access that is valid again (runbook lost-window.md):", command)
+    return Fix(advice, command)

@@ -25,7 +25,7 @@ REDUNDANCY_STEP = "Tolerates the loss of a node"
 CERTIFICATE_STEP = "Install certificates of the cluster's own PKI"
 COMMAND_STEP = "Move the clients"
 
-REPAIR, HANDOVER, ROUTINE = "repair", "handover", "routine"
+RESUME, REPAIR, HANDOVER, ROUTINE = "resume", "repair", "handover", "routine"
 
 
 class _Changes(TypedDict, total=False):
@@ -33,6 +33,7 @@ class _Changes(TypedDict, total=False):
     log_notes: list[str]
     passed_over: list[PassedOver]
     dropped_leases: DroppedLeases
+    is_before_rekey: bool
 
 
 class RecordedSnapshot(_Changes):
@@ -59,7 +60,7 @@ class Step(TypedDict):
 
 
 class NextStep(TypedDict):
-    """A step that remains for the operator. `kind` is REPAIR, HANDOVER or ROUTINE."""
+    """A step that remains for the operator. `kind` is RESUME, REPAIR, HANDOVER or ROUTINE."""
 
     kind: str
     advice: str
@@ -110,8 +111,8 @@ class RecoveryRecord(TypedDict, total=False):
     """The steps of the kinds ``repair`` and ``handover`` in ``next_steps``, each as one text."""
     next_steps: list[NextStep]
     """Steps that remain for the operator, each with ``advice``, ``command`` and ``kind``. The kind is ``repair`` for a
-    part that does not work, ``handover`` for the clients and the renewal of certificates, and ``routine`` for the
-    backups and the review of the lost window. Missing before 1.5.0.
+    part that does not work, ``handover`` for the clients, the key shares and the renewal of certificates, ``routine``
+    for the backups and the review of the lost window, and ``resume`` for the run after a failure. Missing before 1.5.0.
     """
     has_temporary_certificates: bool
     """(Internal) Clients reject the nodes."""
@@ -124,7 +125,7 @@ class RecoveryRecord(TypedDict, total=False):
     log, also ``replay`` (``recovered_to``, ``base_sha256``, ``authenticated``) and ``log_notes``. With
     ``vault_recovery_drop_leases``, also ``dropped_leases`` (``leases`` by path, ``tokens``, ``child_tokens``,
     ``secret_leases``, ``source_sha256``). If the stores have newer states, also ``passed_over``. See
-    docs/reference/passed-over.md.
+    docs/reference/passed-over.md. If a later snapshot has other keys, also ``is_before_rekey``.
     """
     rejected_snapshots: list[dict[str, str]]
     """Flagged and unusable snapshots, each with ``path`` and ``problem``, also if the choice has failed."""

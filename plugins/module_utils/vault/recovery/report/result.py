@@ -13,13 +13,14 @@ from ....report.model import CAUTION, Fact, Fix, Level, Notice, Report, Verdict
 from ...catalog import passed_over
 from . import details
 from .next_steps import read_steps
-from .record import COMMAND_STEP, HANDOVER, RECOVERED, REDUNDANCY_STEP, REPAIR, ROUTINE, RecoveryRecord
+from .record import COMMAND_STEP, HANDOVER, RECOVERED, REDUNDANCY_STEP, REPAIR, RESUME, ROUTINE, RecoveryRecord
 from .summary import (
     BEGIN_RESTORE,
     describe_dropped,
     duration,
     get_detail,
     get_objective,
+    has_earlier_shares,
     is_lossless,
     lacks_newer_data,
     name_data,
@@ -28,10 +29,6 @@ from .summary import (
 
 _BACKUPS = {True: "Backups run.", False: "Backups are NOT in place.", None: "It is not known whether backups run."}
 _RESTORES = {"done": "The snapshot is restored.", "begun": "The restore started, but its result is unknown."}
-_OTHER_KEYS = (
-    "The replaced data had other keys. The cluster now needs the key shares from the time of the snapshot. "
-    "If a rekey had withdrawn those shares, rekey again. Keep the replaced cluster's shares for its safety snapshot."
-)
 _NEWER_DATA = (
     "This command restores it, and discards the writes since this recovery. Put other options before its -e. With "
     "OpenBao and Vault 2, it asks for a token that may force a restore (vault_recovery_target_token). Without such a "
@@ -39,20 +36,15 @@ _NEWER_DATA = (
 )
 
 
-def build_report(record: RecoveryRecord, directory: str = "the recovery's directory") -> Report:
-    """Return the report. `directory` has the journal, which the next run after a failure needs."""
+def build_report(record: RecoveryRecord) -> Report:
+    """Return the report."""
     facts, attention = list(_iter_facts(record)), list(_iter_attention(record))
-    next_steps = read_steps(record, REPAIR, HANDOVER, ROUTINE)
+    next_steps = read_steps(record, RESUME, REPAIR, HANDOVER, ROUTINE)
     if record["status"] == RECOVERED:
         has_warnings = bool(attention) or any(fact.label == CAUTION for fact in facts)
         headline, summary = _judge_success(record, has_warnings=has_warnings)
     else:
         headline, summary = Verdict("FAILED.", Level.BAD), _describe_failure(record)
-        resume = (
-            "Fix the cause, then run the same command again. The recovery continues from this step. The journal and "
-            f"the keys of the temporary cluster, if one was initialized, are in {directory}."
-        )
-        next_steps.insert(0, Fix(resume))
     return Report(
         _name_recovery(record),
         headline,
@@ -112,8 +104,7 @@ def _describe_caveat(record: RecoveryRecord) -> str:
 
 def _describe_failure(record: RecoveryRecord) -> str:
     subject = f'The task "{record["failed_task"]}"' if record.get("failed_task") else "The recovery"
-    moment = f'after the step "{record["steps"][-1]["name"]}"' if record["steps"] else "before its first step ended"
-    return f"{subject} failed {moment}. {_RESTORES.get(record['restore'] or '', 'No snapshot was restored.')}"
+    return f"{subject} failed. {_RESTORES.get(record['restore'] or '', 'No snapshot was restored.')}"
 
 
 def _list_left_behind(record: RecoveryRecord) -> list[Any]:
@@ -168,9 +159,9 @@ def _iter_cautions(record: RecoveryRecord) -> Iterator[str]:
     # A step that a later run has repeated counts only with its last result.
     last_details = {step["name"]: step["detail"] for step in record["steps"]}
     problems = {name: detail["problem"] for name, detail in last_details.items() if detail.get("problem")}
-    if record["redundant"] is None:
+    if is_recovered and record["redundant"] is None:
         yield "Tolerates the loss of a node: not known"
-    elif not record["redundant"]:
+    if record["redundant"] is False:
         cause = next((name for name in reversed(problems) if name != COMMAND_STEP), None)
         yield "Tolerates the loss of a node: NO" + (f": {problems.pop(cause)}" if cause else "")
     yield from (f"Step '{name}': {problem}" for name, problem in problems.items())
@@ -184,8 +175,8 @@ def _iter_cautions(record: RecoveryRecord) -> Iterator[str]:
         if read.get("lease_revoked") is False:
             yield f"The lease of the credentials issued by {read['path']} was not revoked. Revoke it."
     yield from (f"Not checked: {subject}" for subject in record["postcheck"]["unchecked"])
-    if is_recovered and any(step["detail"].get("has_other_keys") for step in record["steps"]):
-        yield f"Key shares: {_OTHER_KEYS}"
+    if has_earlier_shares(record):
+        yield "Key shares: those from the time of the snapshot apply again, even if a rekey has withdrawn them"
     if flagged := (record["snapshot"]["manifest"] or {}).get("flagged"):
         yield f"The snapshot was flagged when it was taken: {flagged}"
     left_behind = {f"{one['store']}/{one['name']}" for one in _list_left_behind(record) if not one["is_log"]}

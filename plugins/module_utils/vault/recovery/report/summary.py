@@ -10,7 +10,7 @@ from typing import Any
 
 from ....base.host import textfile
 from ...catalog import passed_over
-from .record import RecoveryRecord
+from .record import RECOVERED, RecoveryRecord
 
 BEGIN_RESTORE = "Begin the restore"
 RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
@@ -100,6 +100,18 @@ def lacks_newer_data(record: RecoveryRecord) -> bool:
     """Return whether a store is known to have wanted writes that the recovery has left behind."""
     is_dated = any(one["until"] for one in passed_over.list_left_behind(record["snapshot"]))
     return is_dated or bool(record.get("moved_to"))
+
+
+def has_replaced_other_keys(record: RecoveryRecord) -> bool:
+    """Return whether the data that the snapshot has replaced had other keys."""
+    return any(step["detail"].get("has_other_keys") for step in record["steps"])
+
+
+def has_earlier_shares(record: RecoveryRecord) -> bool:
+    """Return whether the restore is known to have made earlier key shares valid again."""
+    is_restored = record["status"] == RECOVERED or record["restore"] == "done"
+    has_other_keys = record["snapshot"].get("is_before_rekey") or has_replaced_other_keys(record)
+    return is_restored and bool(has_other_keys)
 
 
 def get_detail(record: RecoveryRecord, step_name: str, name: str) -> Any:

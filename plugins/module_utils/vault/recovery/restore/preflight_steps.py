@@ -369,7 +369,7 @@ def _assess(context: Context, chosen: ChosenSnapshot, checks: list[dict[str, Any
 
 def show_risks(context: Context, risks: Iterable[Risk]) -> None:
     """Add the risks to the plan."""
-    one_plan.add(context, [Fact(one_plan.DETAIL if risk.is_detail else CAUTION, risk.message) for risk in risks])
+    one_plan.add(context, [Fact(CAUTION, risk.message) for risk in risks])
 
 
 def judge_risks(context: Context, risks: Sequence[Risk]) -> None:

@@ -41,14 +41,12 @@ class Risk(NamedTuple):
     """A problem that the restore could cause or run into. If `stops` is False, the risk is only a warning.
 
     `remains` marks a problem of a node that the API does not show after the restore, such as a refusing audit socket.
-    `is_detail` marks a risk of which nothing is known to apply, so that the plan has no caution for it.
     """
 
     kind: str
     message: str
     stops: bool = False
     remains: bool = False
-    is_detail: bool = False
 
 
 UNCHECKED_SHARES = Risk("key_shares", "Not checked: the key shares must have been valid when the snapshot was taken.")
@@ -259,19 +257,18 @@ def _check_clocks(
 def _check_leases(
     passport: Passport, expiry: Mapping[str, Any], taken_at: int, now: float, data: str
 ) -> Iterator[Risk]:
-    leases = secret_leases(passport)
     estimates, any_expired = [], False
-    for path, count in leases.items():
+    for path, count in secret_leases(passport).items():
         times = expiry.get(path, [])
         expired = sum(end <= now + LEASE_MARGIN for end in times)
+        if times and not expired:
+            continue
         any_expired = any_expired or expired > 0
         estimate = (
             f"{'about ' if len(times) < count else ''}{round(count * expired / len(times))}" if times else "unknown"
         )
         estimates.append(f"{path}: {estimate} of {count}")
-    if leases:
-        # A lease also ends when the token that created it expires, and the manifest does not record token expiry times.
-        # So the record has the risk even if no lease is known to be expired.
+    if estimates:
         age = (
             f"is {duration(max(0, now - taken_at))} old" if 0 < taken_at <= now + LEASE_MARGIN else "has an unknown age"
         )
@@ -283,7 +280,6 @@ def _check_leases(
             "the credentials valid, block the nodes' access to the databases and other target systems first "
             "(on every node: ip rule add to ADDRESS dport PORT prohibit).",
             any_expired,
-            is_detail=not any_expired and all(expiry.get(path) for path in leases),
         )
 
 

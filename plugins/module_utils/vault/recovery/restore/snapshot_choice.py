@@ -84,6 +84,8 @@ def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
     has_two_states = passed_over.list_offered(chosen) or _get_picked(context)
     if found.replay or found.log_notes or may_lose_flood or has_two_states:
         chosen["request"] = context.settings.snapshot
+    if found.base and found.rekey != found.base.rekey:
+        chosen["has_replayed_rekey"] = True
     return chosen
 
 
