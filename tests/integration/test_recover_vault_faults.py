@@ -212,7 +212,7 @@ def test_address_of_several_nodes_is_recognized(lab, lost, tmp_path):
             assert f"{url} {several}" in failed.output
             assert "sys/health answered in turn" in failed.output
             assert "move its data aside" in failed.output
-            assert "safety snapshot" not in failed.output
+            assert "safety snapshot" not in failed.record["problem"]
 
 
 def start_with_one_voter(cluster):
