@@ -24,7 +24,8 @@
   hosts: "{{ hostvars['localhost'].__ca_rotation.plays.search | default('!all') }}"
   strategy: ansible.builtin.linear
   become: true
-  gather_facts: false
+  # The operator's variables and tasks may use facts. Without a new root, the run only lists the users.
+  gather_facts: "{{ hostvars['localhost'].__ca_rotation.rotation.settings.new | default('') | length > 0 }}"
   any_errors_fatal: true
   tasks:
     - name: Search the host
@@ -49,7 +50,7 @@
   hosts: "{{ hostvars['localhost'].__ca_rotation.plays.trust | default('!all') }}"
   strategy: ansible.builtin.linear
   become: true
-  gather_facts: true
+  gather_facts: false
   any_errors_fatal: true
   tasks:
     - name: Add the new root, and verify the trust store

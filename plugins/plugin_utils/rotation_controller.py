@@ -86,7 +86,7 @@ class ControllerSteps:
             return route_to_listener(self._variables["hostvars"][host], (listener.address, listener.port), TIMEOUT)
 
         inventories, check_mode = reports.list_inventories(self._variables), bool(self._variables["ansible_check_mode"])
-        controller = describe_controller(self._kit, sources)
+        controller = describe_controller(self._rotation, self._kit, sources)
         return Run(self._rotation, searched, controller, self._vault, _Screen(), route, inventories, check_mode)
 
     def begin(self) -> Result:

@@ -21,11 +21,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import (
     collect_certificates,
     find_system_trust_store,
-    keep_copy,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import ENDPOINT_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.family import split_pems
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.roots import read_text
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.roots import read_text, write_text
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import (
     CONTROLLER,
     Host,
@@ -36,6 +35,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.vault_cas import VaultCas
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users import files
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import open_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import MARKER
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
@@ -159,18 +159,27 @@ class RotationInput:
         return Path(controller_path(choose_directory(self._variables)))
 
 
-def describe_controller(kit: Path, sources: Sequence[str]) -> Host:
+def describe_controller(rotation: Rotation, kit: Path, sources: Sequence[str]) -> Host:
     """Return the CA files of the kit, and those from which the playbooks of the collection take their CAs."""
-    ours = [os.path.realpath(path) for path in kit.glob("*.pem")] if (kit / MARKER).exists() else []
-    found, system = Found(), os.path.realpath(str(find_system_trust_store()))
-    for path in dict.fromkeys([*ours, *map(os.path.realpath, filter(None, sources))]):
+    found = Found(real_paths={path: os.path.realpath(path) for path in sources if path})
+    ours = _list_kit_files(kit)
+    # A resumed run reads a single root from each of these.
+    inputs = [os.path.realpath(path) for path in (rotation.settings.old_file, rotation.settings.new_file) if path]
+    system = os.path.realpath(str(find_system_trust_store()))
+    for path in dict.fromkeys([*ours, *found.real_paths.values()]):
         with suppress(OSError):
             file = files.describe(path, files.read_bytes(path, files.MAX_NAMED_BYTES))
             if file and path != system:
                 file.is_ours = path in ours
+                file.is_appendable &= path not in inputs
                 found.files.append(file)
-    found.real_paths = {path: os.path.realpath(path) for path in sources if path}
     return Host(CONTROLLER, HostSettings(), found)
+
+
+def _list_kit_files(kit: Path) -> list[str]:
+    existing = open_kit(kit, None) if (kit / MARKER).exists() else None
+    names = existing.marker["files"] if existing else ()
+    return [os.path.realpath(kit / name) for name in names if name.endswith(".pem")]
 
 
 @contextmanager
@@ -179,7 +188,8 @@ def logging_in(options: Mapping[str, Any], rotation: Rotation) -> Iterator[Vault
     old, new = (split_pems(read_text(rotation.locate(f"{name}.pem"))) for name in ("old", "new"))
     trusted = collect_certificates(options["ca_cert"] or str(find_system_trust_store()))
     if set(old).intersection(split_pems(trusted)):
-        options = {**options, "ca_cert": keep_copy("".join([trusted, *new]).encode()).name}
+        write_text(rotation.locate("vault-ca.pem"), "".join([trusted, *new]))
+        options = {**options, "ca_cert": str(rotation.locate("vault-ca.pem"))}
     client = VaultClient(Connection.from_options(options))
     auth.authenticate(client, options, os.environ)
     try:

@@ -227,7 +227,7 @@ def test_dry_run_finds_the_refusals_of_later_steps(mount: Mount) -> None:
         )
         tokens[right] = mount.client.auth.token.create(policies=[right])["auth"]["client_token"]
     cases: dict[str, Any] = {
-        "an intermediate that CN=old signed": {"pki_mount": child, "old": "child"},
+        "an intermediate that CN=old signed": {"mount": child, "old": "child"},
         "would expire before old": {"ttl": "1h"},
         "has no role typo": {"probes": [{"role": "typo"}]},
         "child/web does not verify with new": {"probes": [{"role": "web", "mount": child}]},

@@ -432,7 +432,7 @@ def test_a_server_with_its_own_client_cas_gets_the_new_root_first(tmp_path: Path
         endpoints = [{"host": "127.0.0.1", "port": server.port}]
         variables = {**site.rotate.variables, "ca_rotation_endpoints": endpoints}
         run = replace(site.rotate, name=playbook, variables=variables).run
-        assert_refused(run(**without_setting), f"127.0.0.1:{server.port} names", "trust_store_bundles")
+        assert_refused(run(**without_setting), f"127.0.0.1:{server.port}: the server names", "trust_store_bundles")
         assert not (tmp_path / "signs").exists()
         assert site.renewed_hosts() == []
 

@@ -74,11 +74,11 @@ def test_roles_refuse_unsafe_input_without_showing_secrets(tmp_path: Path) -> No
     shared.mkdir()
     shared.chmod(0o777)
     files = {"ca_rotation_provider": "files", "ca_rotation_old_file": str(key), "ca_rotation_new_file": str(key)}
+    files["__ca_rotation_is_recovery"] = True
     server = {"vault_api_addr": f"https://{CLOSED}", "vault_server_group": "all", "vault_server_checksum": "sha256:0"}
     tasks = [
-        include("ca_rotation", "prepare", **files),
-        include("ca_rotation", "recover", **files, ca_rotation_new="new", ca_rotation_endpoints=[CLOSED]),
-        include("ca_rotation", "check_options", ca_rotation_directory=str(shared / "rotation")),
+        include("ca_rotation", "preflight", **files, ca_rotation_directory=str(tmp_path / "rotation")),
+        include("ca_rotation", "preflight", **files, ca_rotation_directory=str(shared / "rotation")),
         include("vault_server", "preflight", **server, vault_server_archive="ftp://user:sesame@127.0.0.1/bao.zip"),
         include(
             "vault_server",

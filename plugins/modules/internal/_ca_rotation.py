@@ -61,6 +61,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.system_st
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.follow import (
     Edit,
     apply_edit,
+    apply_to_directory,
     reload_units,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.search import Request, search
@@ -83,10 +84,12 @@ def _search(module: SecurityDrModule, request: dict[str, Any]) -> dict[str, Any]
 
 
 def _follow(module: SecurityDrModule, request: dict[str, Any]) -> dict[str, Any]:
-    edited = [apply_edit(Edit(**edit), check_mode=module.check_mode) for edit in request["edits"]]
-    if module.check_mode:
+    check_mode, run = module.check_mode, module.run_program
+    edited = [apply_to_directory(Edit(**edit), run, check_mode=check_mode) for edit in request["directories"]]
+    edited += [apply_edit(Edit(**edit), check_mode=check_mode) for edit in request["edits"]]
+    if check_mode:
         return {"changed": any(edited)}
-    reloads = reload_units(request["files_by_unit"], request["restarted"], module.run_program)
+    reloads = reload_units(request["files_by_unit"], request["restarted"], run)
     bundle = read(request["bundle"], MAX_STORE_BYTES)
     if bundle is None:
         raise TlsError(

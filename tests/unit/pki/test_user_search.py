@@ -12,7 +12,12 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import TlsError
-from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import select_port_patterns
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import (
+    Host,
+    HostSettings,
+    select_port_patterns,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users import (
     files,
     follow,
@@ -23,7 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found, to_der
 from ansible_collections.custodes.security_dr.plugins.module_utils.proc.procfs import Proc
 from lab.mutual_tls import MutualTlsServer
-from unit.pki.rotations import pem
+from unit.pki.rotations import make_rotation, pem
 from unit.pki.test_chain import make_cert
 
 OLD, NEW, OTHER = (pem(make_cert(name, ca=True)) for name in ("old", "new", "other"))
@@ -128,6 +133,37 @@ def test_an_edit_keeps_the_other_content_and_the_mode(tmp_path):
     assert [follow.apply_edit(addition), follow.apply_edit(addition)] == [True, False]
     assert follow.apply_edit(follow.Edit(str(file), [NEW], [OLD]))
     assert (file.read_text(), file.stat().st_mode & 0o777) == (f"# partner\n{OTHER}{NEW}", 0o640)
+
+
+@pytest.mark.slow
+def test_a_directory_with_hash_links_follows(tmp_path):
+    def run(command):
+        return subprocess.run(command, capture_output=True, check=False).returncode, ""
+
+    def rotate(*, removes_old):
+        found = search.search(search.Request([str(directory)], [], [], NO_PORTS), None, Proc(str(tmp_path)))
+        rotation = make_rotation(old, new, files=["*/root.pem"])
+        request = CaFiles(rotation, Host("web-1", HostSettings(), found)).build_request(removes_old=removes_old)
+        for edit in request["directories"]:
+            follow.apply_to_directory(follow.Edit(**edit), run)
+        for edit in request["edits"]:
+            follow.apply_edit(follow.Edit(**edit))
+
+    def list_trusted():
+        verify = ["openssl", "verify", "-no_check_time", "-no-CAfile", "-no-CAstore", "-CApath", directory]
+        return [name for name in ("old", "new") if run([*verify, tmp_path / f"{name}.leaf"])[0] == 0]
+
+    directory, old, new = tmp_path / "cas", make_cert("old", ca=True), make_cert("new", ca=True)
+    directory.mkdir()
+    (directory / "root.pem").write_bytes(old.pem)
+    for name, root in (("old", old), ("new", new)):
+        (tmp_path / f"{name}.leaf").write_bytes(make_cert("leaf", root).pem)
+    run(["openssl", "rehash", directory])
+    for removes_old, trusted in ((False, ["old", "new"]), (False, ["old", "new"]), (True, ["new"])):
+        rotate(removes_old=removes_old)
+        assert list_trusted() == trusted
+        run(["openssl", "rehash", directory])
+        assert list_trusted() == trusted
 
 
 def test_a_reload_is_neither_lost_nor_repeated_and_never_a_restart(tmp_path, monkeypatch):

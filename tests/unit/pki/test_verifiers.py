@@ -27,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.verifiers import (
     Proof,
     Server,
+    Strictness,
     Verdict,
     judge,
 )
@@ -129,12 +130,13 @@ def test_the_answers_decide(tmp_path, protocol, client_cas, new, verdict):
         ((ALERT, CLOSED, ALERT), Naming.NEW, Verdict.NOT_PROVEN),
         ((BAD, BAD, BAD), Naming.ONLY_OLD, Verdict.REJECTS),
         ((None, BAD, BAD), Naming.NEW, Verdict.REJECTS),
+        ((None, ALERT, ALERT), Naming.UNCLEAR, Verdict.REJECTS),
         ((None, OK, BAD), Naming.NEW, Verdict.NOT_PROVEN),
         ((None, BAD, BAD), Naming.OTHERS, Verdict.UNCONCERNED),
     ],
 )
 def test_the_meaning_of_the_answers(answers, naming, verdict):
-    assert judge(reach(1), naming, [Answers(*answers)], "", must_accept_old=False).verdict is verdict
+    assert judge(reach(1), naming, [Answers(*answers)], "", Strictness(needs_new=True)).verdict is verdict
 
 
 def test_a_server_that_has_dropped_the_old_root_stops_the_next_batch(tmp_path):

@@ -10,7 +10,7 @@ blind spot.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple, Optional, Union
 
 from ...base.disk.files import read_regular
@@ -111,6 +111,7 @@ class Options(NamedTuple):
             _parse_certificate(entry, f"infrastructure.certificates[{number}]", options["days"])
             for number, entry in enumerate(options["certificates"])
         ]
+        certificates = list(_name_virtual_hosts(certificates))
         keys = [("certificate", target.name) for target in certificates] + [
             (target.kind, target.name) for target in probes
         ]
@@ -160,6 +161,14 @@ def _parse_certificate(entry: Any, option_path: str, days: float) -> Certificate
     if url.target != "/":
         raise ConfigError(f"Configuration option '{option_path}.endpoint' must have the form host:port.")
     return Certificate(url.address, None, url.host, url.port, options["server_name"], options["ca_cert"], days)
+
+
+def _name_virtual_hosts(certificates: Iterable[Certificate]) -> Iterator[Certificate]:
+    """Tell the entries of one endpoint apart. The first keeps its name, which identifies its findings."""
+    first_server_names: dict[str, Optional[str]] = {}
+    for target in certificates:
+        is_further = first_server_names.setdefault(target.name, target.server_name) != target.server_name
+        yield target._replace(name=f"{target.name} ({target.server_name})") if is_further else target
 
 
 class Outcome(NamedTuple):

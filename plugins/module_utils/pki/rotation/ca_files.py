@@ -12,7 +12,7 @@ from typing import Any
 
 from ..users.follow import Edit
 from ..users.found import File, Service
-from .family import Family, is_ca, is_crl_of, list_shown
+from .family import Family, is_ca, is_crl_of, is_root, list_shown
 from .state import Host, Rotation, is_matched
 
 _OF_THE_TRUST_ROLE = ("/etc/ssl/custodes/", "/custodes.crt")
@@ -48,7 +48,7 @@ class CaFiles:
             return Keeper.LEFT_OUT
         if self._is_of_trust_role(file):
             return Keeper.TRUST_ROLE
-        if (file.is_ours or self.is_selected(file)) and self.can_follow(file):
+        if (file.is_ours or file.is_hashed_copy or self.is_selected(file)) and self.can_follow(file):
             return Keeper.THIS_RUN
         return Keeper.ALREADY_DONE if self._is_ready(file) else Keeper.NOBODY
 
@@ -76,14 +76,24 @@ class CaFiles:
 
     def build_request(self, *, removes_old: bool) -> dict[str, Any]:
         """Return the request of the step ``follow`` on the host."""
-        edits = [self.build_edit(file, removes_old=removes_old)._asdict() for file in self.select(Keeper.THIS_RUN)]
+        edits, directories = [], []
+        for file in self.select(Keeper.THIS_RUN):
+            edit = self.build_edit(file, removes_old=removes_old)
+            if file.is_hashed_copy:
+                directories.append(edit._replace(path=os.path.dirname(file.path))._asdict())
+                continue
+            edits.append(edit._asdict())
+            # A later rehash would skip the file with several entries, so each of them needs a copy.
+            entries = [pem for pem in (*file.certificates, *file.crls, *edit.present) if pem not in edit.absent]
+            directories += [edit._replace(path=path, present=entries)._asdict() for path in file.hashed_in]
         services = [service for service in self._host.found.services if service.is_unit]
         files_by_unit = {}
         for service in services:
             if paths := [file.path for file in self.files if self._needs_reload(file, service)]:
                 files_by_unit[service.name] = paths
         restarted = [service.name for service in services if service.is_ours]
-        return {"edits": edits, "files_by_unit": files_by_unit, "restarted": restarted, "bundle": self._host.bundle}
+        changes = {"edits": edits, "directories": directories}
+        return {**changes, "files_by_unit": files_by_unit, "restarted": restarted, "bundle": self._host.bundle}
 
     def build_edit(self, file: File, *, removes_old: bool) -> Edit:
         """Return the change to a file. Until the retirement, it also gets back old CAs that a renewal has dropped."""
@@ -119,7 +129,7 @@ class CaFiles:
 
     def _is_identity(self, file: File) -> bool:
         """A file with a key or with a certificate of its owner is replaced by a renewal."""
-        leaves = (pem for pem in file.certificates if not is_ca(pem))
+        leaves = (pem for pem in file.certificates if not is_ca(pem) and not is_root(pem))
         return file.has_key or any(self.family.is_old(pem) or self.family.is_new(pem) for pem in leaves)
 
     def _list_old_cas(self, file: File) -> list[str]:
@@ -143,11 +153,20 @@ class CaFiles:
         return list(filter(None, map(self._rotation.crls.get, self._list_uncovered(file))))
 
     def _is_ready(self, file: File) -> bool:
+        if file.hashed_in:
+            file = self._merge_neighbors(file)
         if not self.family.old_roots.isdisjoint(file.certificates):
             has_cas = self.family.new_root in file.certificates
         else:
             has_cas = not self._list_old_cas(file) or not self.family.new_cas.isdisjoint(file.certificates)
         return has_cas and not self._list_uncovered(file)
+
+    def _merge_neighbors(self, file: File) -> File:
+        """Return a file with the entries that have a hash link in the same directories. A link is for the first one."""
+        neighbors = [one for one in self._host.found.files if set(file.hashed_in) <= set(one.hashed_in)]
+        certificates = [pem for one in neighbors for pem in one.certificates[:1]] if file.certificates else []
+        crls = [pem for one in neighbors for pem in one.crls[:1]] if file.crls else []
+        return File(file.path, [*self._list_old_cas(file), *certificates], crls)
 
 
 def name_old_root(rotation: Rotation, host: Host) -> str:

@@ -49,12 +49,12 @@ def _list_endpoints(rotation: Rotation, host: Host) -> list[dict[str, str]]:
     # The detector verifies the chain, so it needs a file that has the root now, and gets the next one.
     bundles.sort(key=lambda file: (file.path != host.bundle, files.find_keeper(file) is Keeper.NOBODY, file.has_key))
     trust = {"ca_cert": bundles[0].path} if bundles and bundles[0].path != host.found.system_bundle else {}
-    entries: dict[str, dict[str, str]] = {}
+    entries = {}
     for listener in host.found.listeners:
         is_of_ca = listener.chain and (files.family.is_old(listener.chain[0]) or files.family.is_new(listener.chain[0]))
         if is_of_ca and bundles and (name := _choose_name(listener)):
             address = format_address((listener.address, listener.port))
-            entries.setdefault(address, {"endpoint": address, "server_name": name, **trust})
+            entries[address, name] = {"endpoint": address, "server_name": name, **trust}
     return [entry for entry in entries.values() if all(map(_PLAIN.fullmatch, entry.values()))]
 
 

@@ -13,7 +13,7 @@ from ..dependents import Dependents
 from ..vault_pki import VaultPki
 from . import intermediates
 from .ca_files import list_anchors, name_old_root
-from .run import Run, join_names
+from .run import Run, count, join_names
 from .user_report import format_setting, name_users, tabulate
 from .users import Handling, Kind, User, list_retirement_blockers
 from .vault_cas import Ca
@@ -41,12 +41,12 @@ def require_unneeded(run: Run, users: Sequence[User]) -> None:
             Fix("Renew these certificates. Delete the files, or revoke the certificates, that nothing uses any more."),
             Fix("To retire the old root although they become invalid, set:", setting),
         ]
-        headline = Verdict(f"{len(blockers)} users still need {rotation.old_name}", Level.DOUBTFUL)
+        headline = Verdict(f"{rotation.old_name} still has {count(len(blockers), 'user')}", Level.DOUBTFUL)
         sections = [Section("Certificates of the old root", table=tabulate(blockers))]
         run.terminal.show(Report(headline.text, headline, sections=sections, next_steps=steps))
         if not _may_retire_anyway(run, blockers):
             raise CaError(
-                f"{rotation.old_name} was not retired, because {len(blockers)} users still need it. The hosts trust "
+                f"{rotation.old_name} was not retired, because certificates still need it. The hosts trust "
                 "both roots. Follow the next steps above, and run the playbook again."
             )
     if copies := _list_other_anchors(run):

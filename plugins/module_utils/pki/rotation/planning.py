@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from . import detector, finishing, intermediates, roots, servers
 from .ca_files import CaFiles, Keeper
 from .family import parse, split_pems
 from .forecast import Forecast
-from .run import Run, join_names
+from .run import Run, count, join_names
 from .state import Rotation, Settings
 from .user_report import build_plan, name_users, to_pattern
 from .users import Handling, Kind, Remedy, User
@@ -166,7 +167,9 @@ def _decide(run: Run, pending: list[User]) -> None:
             settings.replace_intermediates |= any(user.remedy is Remedy.INTERMEDIATES for user in offered)
             pending = others
     if pending and not run.check_mode:
-        answer = run.terminal.ask(f"To go on without {len(pending)} open users, which may then fail, type skip")
+        answer = run.terminal.ask(
+            f"To go on without {count(len(pending), 'open user')}, which may then fail, type skip"
+        )
         if answer == "skip":
             settings.leave_out += name_users(pending)
             return
@@ -177,17 +180,17 @@ def _decide(run: Run, pending: list[User]) -> None:
     elif run.rotation.is_recovery:
         outcome = f"{roots.UNCHANGED} The rebuilt CA already signs, so pause automatic renewals."
     else:
-        outcome = f"{roots.UNCHANGED} {settings.new} exists, but this run has not activated it."
+        outcome = f"{roots.UNCHANGED} {settings.new} exists, and this run has not changed which root signs."
     raise CaError(
-        f"{len(pending)} users of the old root are neither handled nor left out. {outcome} Follow the next steps "
+        f"The old root has {count(len(pending), 'open user')}. {outcome} Follow the next steps "
         "above, with the settings in group_vars/all, and run the playbook again."
     )
 
 
 def _describe_offer(offered: Sequence[User]) -> str:
-    works = {Remedy.FILES: "update the {} open files", Remedy.INTERMEDIATES: "replace the {} intermediates"}
-    counts = {remedy: sum(user.remedy is remedy for user in offered) for remedy in works}
-    return " and ".join(works[remedy].format(count) for remedy, count in counts.items() if count)
+    works = {Remedy.FILES: ("update", "open file"), Remedy.INTERMEDIATES: ("replace", "intermediate")}
+    numbers = Counter(works[user.remedy] for user in offered)
+    return " and ".join(f"{verb} {count(number, noun)}" for (verb, noun), number in numbers.items())
 
 
 def prepare_files(run: Run, *, is_final: bool) -> bool:

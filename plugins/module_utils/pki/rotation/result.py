@@ -15,7 +15,7 @@ from ...report.model import Fact, Fix, Level, Notice, Report, Verdict
 from . import verifiers
 from .ca_files import CaFiles, Keeper
 from .family import Family, list_shown
-from .run import Run, join_names
+from .run import Run, count, join_names
 from .signing import describe
 from .user_report import list_restarts
 from .users import Handling, Kind, User
@@ -57,8 +57,10 @@ def build_result(run: Run, evidence: Evidence) -> Report:
 
 def _iter_attention(run: Run, evidence: Evidence) -> Iterator[Notice]:
     yield from map(Notice, evidence.notices)
+    if run.rotation.is_recovery and run.rotation.settings.retire:
+        yield Notice("The lost root was NOT retired: only rotate_root_ca reads ca_rotation_retire.")
     unproven = [finding for finding in evidence.findings if finding.verdict is verifiers.Verdict.NOT_PROVEN]
-    yield from (Notice(f"Not proven: {sentence}") for sentence in describe(unproven))
+    yield from (Notice(f"Not proven for {sentence}") for sentence in describe(unproven))
     remaining = [user for user in evidence.users if user.handling is not Handling.LEFT_OUT]
     if holders := [user for user in remaining if user.kind in _HOLDERS]:
         yield Notice(f"These certificates are still from the old root: {_name(holders)}.")
@@ -86,14 +88,14 @@ def _list_files(run: Run, keepers: Sequence[Keeper], *, needs_crls: bool = False
 def _iter_facts(run: Run, evidence: Evidence) -> Iterator[Fact]:
     rotation, findings = run.rotation, evidence.findings
     followed = len(_list_files(run, [Keeper.THIS_RUN]))
-    stores = f"The trust stores of {len(rotation.hosts)} hosts" if rotation.hosts else "The ConfigMaps"
-    yield Fact("Trust", f"{stores} and {followed} more files have the new root.")
+    stores = f"the trust stores of {count(len(rotation.hosts), 'host')}" if rotation.hosts else "the ConfigMaps"
+    yield Fact("Trust", f"Given to {stores}, and to {count(followed, 'more file')}.")
     moved = 0
     for host in run.hosts:
         family = Family(rotation, list_shown(host.found))
         moved += sum(bool(one.chain) and family.is_new(one.chain[0]) for one in host.found.listeners)
-    listed = f" and all {len(rotation.endpoints)} listed endpoints" if rotation.endpoints else ""
-    yield Fact("Servers", f"{moved} listeners{listed} serve a certificate of the new root.")
+    listed = f", and {count(len(rotation.endpoints), 'listed endpoint')}" if rotation.endpoints else ""
+    yield Fact("Servers", f"Seen with a certificate of the new root: {count(moved, 'listener')}{listed}.")
     proven = sum(finding.verdict is verifiers.Verdict.PROVEN for finding in findings)
     if findings:
         yield Fact("Clients", f"{proven} of {len(findings)} servers that ask for a certificate passed the comparison.")
@@ -102,7 +104,7 @@ def _iter_facts(run: Run, evidence: Evidence) -> Iterator[Fact]:
     if left_out := [user for user in evidence.users if user.handling is Handling.LEFT_OUT]:
         yield Fact("Others", f"You have left out {_name(left_out)}.")
     if gaps := run.list_gaps():
-        yield Fact("Caution", f"{len(gaps)} parts of the estate were not searched. The plan names them.")
+        yield Fact("Caution", f"The plan names {count(len(gaps), 'part')} of the estate that the run has not searched.")
 
 
 def _iter_next_steps(run: Run) -> Iterator[Fix]:

@@ -71,7 +71,7 @@ def describe(findings: Sequence[Finding]) -> list[str]:
     labels: dict[str, list[str]] = {}
     for finding in findings:
         labels.setdefault(finding.evidence, []).append(finding.server.label)
-    return [f"{join_names(names)} {evidence}." for evidence, names in labels.items()]
+    return [f"{join_names(names)}: the server {evidence}." for evidence, names in labels.items()]
 
 
 def _list_servers(run: Run) -> list[Server]:

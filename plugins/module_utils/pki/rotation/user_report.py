@@ -13,7 +13,7 @@ from ...report.model import Fix, Level, Notice, Report, Section, Table, Verdict
 from ..users import files, listeners
 from .ca_files import CaFiles, Keeper
 from .issued import Issued
-from .run import Run, join_names
+from .run import Run, count, join_names
 from .state import ISSUED, Rotation
 from .users import Handling, Kind, Remedy, User
 
@@ -41,7 +41,7 @@ def build_plan(run: Run, users: Sequence[User], issued: Issued, further_steps: S
     """Return the list that begins each run."""
     rotation = run.rotation
     counts = [(handling, sum(user.handling is handling for user in users)) for handling in Handling]
-    summary = ", ".join(f"{count} {handling.value}" for handling, count in counts if count) or "no user was found"
+    summary = ", ".join(f"{number} {handling.value}" for handling, number in counts if number) or "no user was found"
     is_open = any(user.handling is Handling.OPEN for user in users)
     gaps = run.list_gaps()
     if not run.check_mode and len(gaps) > _MAX_GAPS:
@@ -70,7 +70,7 @@ def _describe_work(rotation: Rotation) -> str:
 
 
 def _describe_scope(run: Run, issued: Issued) -> str:
-    scope = f"Searched {len(run.hosts)} hosts{' and the PKI mounts of Vault' if run.vault else ''}."
+    scope = f"Searched {count(len(run.hosts), 'host')}{' and the PKI mounts of Vault' if run.vault else ''}."
     if run.check_mode:
         scope += (
             f" On each host: the files that services name, up to {files.MAX_ENTRIES:,} entries in "
@@ -78,7 +78,7 @@ def _describe_scope(run: Run, issued: Issued) -> str:
             f"{listeners.MAX_LISTENERS} listeners without STARTTLS."
         )
     if issued.renewed:
-        scope += f" {issued.renewed} certificates are not listed, because newer ones have the same names."
+        scope += f" Not listed: {count(issued.renewed, 'certificate')} whose names a newer one has."
     return scope
 
 

@@ -83,8 +83,8 @@ def list_host_users(rotation: Rotation, host: Host) -> list[User]:
     """Return the users on one host."""
     files = CaFiles(rotation, host)
     # The system trust store has the root in several files.
-    system = [file for file in files.files if file.path == host.found.system_bundle]
-    users = [_describe_ca_file(files, file, host) for file in files.files if file in system or not file.is_system]
+    shown = [file for file in files.files if file.path == host.found.system_bundle or not file.is_system]
+    users = [_describe_ca_file(files, file, host) for file in shown]
     owners = [*_iter_certificates(files.family, host), *_iter_listeners(files.family, host)]
     patterns = [*rotation.settings.leave_out, *host.settings.leave_out]
     return users + [_apply_leave_out(user, patterns) for user in owners]

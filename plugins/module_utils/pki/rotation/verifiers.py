@@ -27,6 +27,13 @@ from .trial_certificates import Credential, Pairs, create_stranger
 _POLL_SECONDS, _PARALLEL = 2.0, 32
 _CERTIFICATE_SECONDS = 180
 """After this time, a long wait gets new test certificates."""
+_UNREACHABLE = "cannot be reached"
+_UNCOMPARED = "accepts a client of the new root, but the old CA gave no certificate to compare the answers"
+_NAMINGS = {
+    Naming.NEW: "names the new root",
+    Naming.UNCLEAR: "does not show by its names which root it has",
+    Naming.OTHERS: "names other CAs",
+}
 
 
 class Server(NamedTuple):
@@ -55,6 +62,18 @@ class Finding(NamedTuple):
     verdict: Verdict
     evidence: str = ""
     accepts_old: bool = False
+
+
+class Strictness(NamedTuple):
+    """The doubtful answers that count as a rejection.
+
+    Attributes:
+        needs_old: it rejects a client of the old root.
+        needs_new: it rejects a client of the new root, and neither its names nor an old certificate show its CAs.
+    """
+
+    needs_old: bool = False
+    needs_new: bool = False
 
 
 @dataclass(frozen=True)
@@ -88,9 +107,9 @@ class Proof:
                     if finding.server.label not in findings or not finding.evidence.startswith(_UNREACHABLE):
                         findings[finding.server.label] = finding
                 pending = [finding.server for finding in findings.values() if finding.verdict is Verdict.REJECTS]
-                if self.clock() >= deadline:
+                if not pending or self.clock() >= deadline:
                     break
-                self.sleep(_POLL_SECONDS if pending else 0)
+                self.sleep(_POLL_SECONDS)
         return list(findings.values())
 
     def _read_names(self, server: Server) -> Naming | Finding:
@@ -116,10 +135,8 @@ class Proof:
             answers = [Answers(send(pair.old) if pair.old else None, send(pair.new), stranger) for pair in pairs.pairs]
         except OSError as error:
             return _describe_unreachable(server, error)
-        return judge(server, naming, answers, pairs.problem, must_accept_old=server.label in self.accepted_old)
-
-
-_UNREACHABLE = "cannot be reached"
+        strictness = Strictness(server.label in self.accepted_old, not self.rotation.is_listed_call)
+        return judge(server, naming, answers, pairs.problem, strictness)
 
 
 def _describe_unreachable(server: Server, error: Exception) -> Finding:
@@ -127,15 +144,13 @@ def _describe_unreachable(server: Server, error: Exception) -> Finding:
     return Finding(server, Verdict.NOT_PROVEN, f"{_UNREACHABLE} from the controller ({reason})")
 
 
-def judge(
-    server: Server, naming: Naming, answers: Sequence[Answers], problem: str, *, must_accept_old: bool
-) -> Finding:
+def judge(server: Server, naming: Naming, answers: Sequence[Answers], problem: str, strictness: Strictness) -> Finding:
     """Return the finding for the answers to each pair. `problem` says why there is no pair."""
     seen = {compare(one): one for one in answers}
     if differing := seen.get(Comparison.DIFFERS):
         evidence = f"answers a client of the new root with {differing.new}, and of the old root with {differing.old}"
         return Finding(server, Verdict.REJECTS, evidence, accepts_old=True)
-    if must_accept_old and Comparison.ONLY_NEW in seen:
+    if strictness.needs_old and Comparison.ONLY_NEW in seen:
         evidence = f"now answers a client of the old root with {seen[Comparison.ONLY_NEW].old}"
         return Finding(server, Verdict.REJECTS, evidence)
     if Comparison.SAME in seen or Comparison.ONLY_NEW in seen:
@@ -145,19 +160,12 @@ def judge(
     if naming is Naming.ONLY_OLD:
         return Finding(server, Verdict.REJECTS, "names a client CA of the old root, but none of the new root")
     refused = seen.get(Comparison.REFUSES_ALL)
-    if refused and refused.old is None and naming is Naming.NEW:
-        return Finding(server, Verdict.REJECTS, f"names the new root, but answers its client with {refused.new}")
+    is_concerned = naming is Naming.NEW or (naming is Naming.UNCLEAR and strictness.needs_new)
+    if refused and refused.old is None and is_concerned:
+        return Finding(server, Verdict.REJECTS, f"answers a client of the new root with {refused.new}")
     if naming is Naming.OTHERS and refused:
         return Finding(server, Verdict.UNCONCERNED)
     return Finding(server, Verdict.NOT_PROVEN, _explain_doubt(naming, answers, problem))
-
-
-_UNCOMPARED = "accepts a client of the new root, but the old CA gave no certificate to compare the answers"
-_NAMINGS = {
-    Naming.NEW: "names the new root",
-    Naming.UNCLEAR: "does not show by its names which root it has",
-    Naming.OTHERS: "names other CAs",
-}
 
 
 def _explain_doubt(naming: Naming, answers: Sequence[Answers], problem: str) -> str:

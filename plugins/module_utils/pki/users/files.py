@@ -27,6 +27,7 @@ MAX_NAMED_BYTES = 16 * 2**20
 BLOCK = re.compile(r"-----BEGIN (CERTIFICATE|TRUSTED CERTIFICATE|X509 CRL)-----([A-Za-z0-9+/=\s]+)-----END \1-----\n?")
 
 _CODE = (".py", ".pyc", ".pyi", ".so", ".a", ".h", ".js", ".map", ".ts", ".class", ".jar", ".gz", ".png", ".html")
+_HASH_LINK = re.compile(r"[0-9a-f]{8}\.r?[0-9]+")
 _KERNEL_FILES = ("/proc/", "/sys/", "/dev/")
 _JAVA_KEYSTORES = (b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce")
 _KEYSTORE_ENTRY = re.compile(rb"\x00\x05X\.509(....)", re.DOTALL)
@@ -86,8 +87,13 @@ def _is_plain_pem(text: str) -> bool:
     return are_unindented and all(line.startswith("#") or not line.strip() for line in last_lines)
 
 
+def is_hash_link(path: str) -> bool:
+    """Return whether a path has the name by which OpenSSL finds a CA or a CRL in a directory."""
+    return bool(_HASH_LINK.fullmatch(os.path.basename(path)))
+
+
 def walk(directories: Iterable[str], gaps: list[str]) -> Iterator[str]:
-    """Yield the regular files, the shallow ones first. Links and other file systems below a directory are skipped."""
+    """Yield the regular files and the hash links, the shallow ones first. Other links and mounts are skipped."""
     deadline, count = time.monotonic() + MAX_SECONDS, 0
     pending = deque((path, 1) for path in dict.fromkeys(map(os.path.realpath, directories)))
     while pending:
@@ -98,7 +104,8 @@ def walk(directories: Iterable[str], gaps: list[str]) -> Iterator[str]:
                 gaps.append(f"The search of the files reached its limit in {directory}.")
                 return
             with suppress(OSError):
-                if entry.is_file(follow_symlinks=False) and not entry.name.endswith(_CODE):
+                is_data = entry.is_file(follow_symlinks=False) and not entry.name.endswith(_CODE)
+                if is_data or is_hash_link(entry.path):
                     yield entry.path
                 elif entry.is_dir(follow_symlinks=False) and depth < MAX_DEPTH and not os.path.ismount(entry.path):
                     pending.append((entry.path, depth + 1))

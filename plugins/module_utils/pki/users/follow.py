@@ -17,13 +17,14 @@ from ...base.disk.service_paths import Permissions, ensure_directory, put, read,
 from ...base.errors import TlsError
 from ..store_files import Run
 from .files import BLOCK, MAX_NAMED_BYTES, normalize_block
+from .found import HASHED_COPY
 
 MARKERS = "/run/custodes-ca-rotation"
 """Has the digest of the files that each unit has loaded, so that a reload is neither lost nor repeated."""
 
 
 class Edit(NamedTuple):
-    """The certificates and CRLs that a file must have, and those that it must not have."""
+    """The certificates and CRLs that a file or a directory must have, and those that it must not have."""
 
     path: str
     present: Sequence[str] = ()
@@ -49,6 +50,29 @@ def apply_edit(edit: Edit, *, check_mode: bool = False) -> bool:
     if after != before and not check_mode:
         put(path, after)
     return after != before
+
+
+def apply_to_directory(edit: Edit, run: Run, *, check_mode: bool = False) -> bool:
+    """Give each CA and CRL its own file in a directory with hash links. Return whether that changes anything.
+
+    OpenSSL links only a file with one entry. So this must precede the change to a file that such a link leads to.
+    """
+    changes = {}
+    for pem in (*edit.present, *edit.absent):
+        path = f"{edit.path}/{HASHED_COPY}{hashlib.sha256(pem.encode()).hexdigest()[:16]}.pem"
+        if os.path.lexists(path) != (pem in edit.present):
+            changes[path] = Content(pem.encode(), 0o644) if pem in edit.present else None
+    if check_mode:
+        return bool(changes)
+    for path, content in changes.items():
+        put(path, content)
+    # An interrupted run may have written the files without their links.
+    code, output = run(["openssl", "rehash", resolve(edit.path)])
+    if code != 0:
+        raise TlsError(
+            f"openssl rehash {edit.path} exited with {code}: {output.strip()[-500:]} Its files were updated."
+        )
+    return bool(changes)
 
 
 def reload_units(files_by_unit: Mapping[str, Sequence[str]], restarted: Sequence[str], run: Run) -> dict[str, bool]:

@@ -9,6 +9,7 @@ Certificates and CRLs are in PEM as `to_pem` writes it, so that equal text means
 from __future__ import annotations
 
 import base64
+import os
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
@@ -16,6 +17,7 @@ from typing import Any
 from ...base.untrusted import check_types
 
 CERTIFICATE, CRL = "CERTIFICATE", "X509 CRL"
+HASHED_COPY = "custodes-hashed-"
 
 
 def to_pem(der: bytes, label: str = CERTIFICATE) -> str:
@@ -41,6 +43,7 @@ class File:
         is_system: whether it belongs to the system trust store.
         is_ours: whether an agent of the collection or a recovery kit reads its CAs from it.
         services: the running services that name it.
+        hashed_in: the directories in which OpenSSL finds it by the hash of its subject.
     """
 
     path: str
@@ -51,6 +54,12 @@ class File:
     is_system: bool = False
     is_ours: bool = False
     services: list[str] = field(default_factory=list)
+    hashed_in: list[str] = field(default_factory=list)
+
+    @property
+    def is_hashed_copy(self) -> bool:
+        """Whether a rotation has written it, to give one CA or CRL a hash link."""
+        return os.path.basename(self.path).startswith(HASHED_COPY)
 
 
 @dataclass
@@ -126,7 +135,7 @@ class Found:
 
 
 _SCHEMA = {
-    "files": [{"path": str, "certificates": [str], "crls": [str], "services": [str]}],
+    "files": [{"path": str, "certificates": [str], "crls": [str], "services": [str], "hashed_in": [str]}],
     "listeners": [{"address": str, "port": int, "service": str, "server_name": str, "chain": [str]}],
     "services": [{"name": str, "started_at": float}],
     "system_bundle": str,

@@ -59,10 +59,13 @@ def search(request: Request, store: Optional[SystemStore], proc: Proc) -> Found:
     ports = listeners.list_ports(proc, request.left_out, found.gaps)
     running = find_services(proc, (port.pid for port in ports), found.gaps)
     ours = _list_our_files(running)
-    named.update(ours, *(one.files for one in running))
-    for file in _read_files(named, files.walk(request.directories, found.gaps), found):
+    walked = list(files.walk(request.directories, found.gaps))
+    hashed = _map_hash_links([*walked, *(path for one in running for path in one.paths)])
+    named.update(ours, hashed, *(one.files for one in running))
+    for file in _read_files(named, walked, found):
         file.is_system = _is_system(file.path, found)
         file.is_ours = file.path in ours or os.path.basename(file.path).startswith("custodes-ca-")
+        file.hashed_in = [] if file.is_system else sorted(hashed.get(file.path, ()))
         file.services = [one.service.name for one in running if file.path in one.files]
         found.files.append(file)
     found.files = _select(found.files, [base64.b64decode(subject) for subject in request.subjects], found.gaps)
@@ -83,6 +86,14 @@ def _list_our_files(running: Iterable[Running]) -> set[str]:
             paths += _CA_OPTION.findall(os.fsdecode(files.read_bytes(config, files.MAX_BYTES)))
     paths += [path for one in running if one.service.is_ours for path in one.files]
     return set(map(os.path.realpath, paths))
+
+
+def _map_hash_links(paths: Iterable[str]) -> dict[str, set[str]]:
+    """Return the directories that have a hash link to each file."""
+    directories: dict[str, set[str]] = {}
+    for link in filter(files.is_hash_link, paths):
+        directories.setdefault(os.path.realpath(link), set()).add(os.path.realpath(os.path.dirname(link)))
+    return directories
 
 
 def _read_files(named: set[str], walked: Iterable[str], found: Found) -> list[File]:

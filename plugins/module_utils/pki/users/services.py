@@ -34,10 +34,11 @@ _GO_BUILD_ID = re.compile(rb"Go\x00\x00|Go build ID")
 
 @dataclass
 class Running:
-    """A service with its processes, the first of which is the oldest."""
+    """A service with its processes, the paths that it names, and those paths without links."""
 
     service: Service
     pids: list[str] = field(default_factory=list)
+    paths: set[str] = field(default_factory=set)
     files: set[str] = field(default_factory=set)
 
 
@@ -45,6 +46,9 @@ def find_services(proc: Proc, listening: Iterable[str], gaps: list[str]) -> list
     """Return the system services, and the programs of the processes in `listening` that belong to none."""
     init, ours, others = proc.read_cgroup("1"), proc.ancestry(), set(listening)
     by_name: dict[str, Running] = {}
+    if not os.path.isdir(proc.root):
+        gaps.append(f"The services were not searched, because the host has no {proc.root}.")
+        return []
     for pid in proc.pids():
         with suppress(OSError):
             if proc.find_container(pid):
@@ -80,7 +84,8 @@ def _inspect(proc: Proc, running: Running) -> None:
     usual = [f"/etc/{name}{suffix}" for name in sorted(names) for suffix in ("", ".d", ".conf")]
     given = [path for path in sorted(arguments) if path.startswith("/etc/") or path.endswith((".d", *_CONFIG_SUFFIXES))]
     named = arguments | environment | _read_configurations(given if service.is_ours else [*given, *usual])
-    running.files = {os.path.realpath(file) for path in named for file in _expand(path)}
+    running.paths = {file for path in named for file in _expand(path)}
+    running.files = set(map(os.path.realpath, running.paths))
 
 
 def _keeps_roots(proc: Proc, pid: str) -> bool:

@@ -242,6 +242,11 @@ def test_endpoint_that_refuses_connections_is_unreachable() -> None:
     ]
 
 
+def test_the_virtual_hosts_of_one_endpoint_are_told_apart() -> None:
+    entries = [{"endpoint": "h:443", "server_name": name} for name in ("a", "b")]
+    assert [one.name for one in Options.from_config({"certificates": entries}).certificates] == ["h:443", "h:443 (b)"]
+
+
 @pytest.mark.parametrize(
     ("config", "message"),
     [

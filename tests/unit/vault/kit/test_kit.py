@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Test what a recovery kit holds, and that an update loses nothing. Ansible itself reads the kit back."""
 
+import hashlib
 import json
 import os
 import re
@@ -123,6 +124,17 @@ def test_check_mode_and_a_second_run_change_nothing(write, path):
     assert read_all(path) == before
     assert path.stat().st_mode & 0o777 == 0o700
     assert load_hosts(path) == HOSTS
+
+
+def test_a_ca_file_that_a_rotation_has_changed_makes_a_new_revision(write, path):
+    write()
+    before = json.loads((path / "kit.json").read_text())
+    (path / "vault-ca.pem").write_text("both roots")
+    for _run in range(2):
+        kit.record_ca_files(path, ["vault-ca.pem"])
+    after = json.loads((path / "kit.json").read_text())
+    assert after["revisions"][:-1] == before["revisions"]
+    assert after["files"] == {**before["files"], "vault-ca.pem": hashlib.sha256(b"both roots").hexdigest()}
 
 
 def test_a_second_site_adds_its_group_and_its_playbooks_to_an_existing_kit(write, path):
