@@ -57,8 +57,10 @@ class Operator:
             "ca_rotation_wait": 15,
         }
         if self._site.plan.procedure is Procedure.RECOVERY:
-            playbook = "recover_ca"
             variables["ca_rotation_old_file"] = "old-root.pem"
+            # Only rotate_root_ca retires a root, also a lost one.
+            if "ca_rotation_retire" not in variables:
+                playbook = "recover_ca"
         if self._site.plan.procedure is Procedure.RELEASED:
             callback = "default"
             variables |= self._list_released_variables()
