@@ -257,7 +257,7 @@ RULES = {
     ),
     "infrastructure.certificate": Rule(
         "high", "", "a certificate of a file or of a server's chain that expires soon or cannot be verified",
-        advice="Renew the certificate, and find out why it was not renewed automatically.",
+        advice="Renew the certificate, or reload a server whose file is renewed. Find out why that was not automatic.",
     ),
     "heartbeat.missing": Rule(
         "critical", "",

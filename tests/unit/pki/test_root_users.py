@@ -89,6 +89,11 @@ def test_a_file_is_judged_by_its_signatures(found, handling):
     assert [user.handling for user in users] == ([handling] if handling else [])
 
 
+def test_a_file_with_both_roots_is_open_at_the_retirement():
+    (user,) = list_host_users(make_rotation(OLD, NEW, retire="old"), host(file("/a.pem", OLD, NEW)))
+    assert user.handling is Handling.OPEN
+
+
 def test_a_root_without_basic_constraints_is_still_a_root():
     ancient = make_cert("ancient")
     (user,) = list_host_users(make_rotation(ancient, NEW), host(file("/a.pem", ancient)))

@@ -162,6 +162,13 @@ def test_a_rejecting_server_gets_time_for_its_reload(tmp_path, is_repaired):
     assert finding.verdict is (Verdict.PROVEN if is_repaired else Verdict.REJECTS)
 
 
+@pytest.mark.parametrize(("retire", "verdict"), [("", Verdict.NOT_PROVEN), ("old", Verdict.PROVEN)])
+def test_a_retired_root_needs_no_comparison(tmp_path, retire, verdict):
+    with start_server(tmp_path, [NEW]) as server:
+        (finding,) = Proof(make_rotation(OLD, NEW, retire=retire), issue(None, NEW)).run([reach(server.port)], 0)
+    assert finding.verdict is verdict
+
+
 def test_an_unreachable_server_is_not_proven():
     (finding,) = Proof(make_rotation(OLD, NEW), issue(OLD, NEW)).run([reach(int(CLOSED_ADDRESS.rpartition(":")[2]))], 0)
     assert finding.verdict is Verdict.NOT_PROVEN

@@ -65,7 +65,7 @@ def _iter_attention(run: Run, evidence: Evidence) -> Iterator[Notice]:
     if holders := [user for user in remaining if user.kind in _HOLDERS]:
         yield Notice(f"These certificates are still from the old root: {_name(holders)}.")
     if others := [user for user in remaining if user.kind not in _HOLDERS and user.handling is Handling.OPEN]:
-        yield Notice(f"These users lack the new root: {_name(others)}. A run with --check prints their settings.")
+        yield Notice(f"The run has not handled these users: {_name(others)}. A run with --check prints their settings.")
     if evidence.not_reloaded:
         yield Notice(f"Restart these services, which cannot reload their CAs: {join_names(evidence.not_reloaded)}.")
     yield from list_restarts(run, is_done=True)
@@ -98,7 +98,9 @@ def _iter_facts(run: Run, evidence: Evidence) -> Iterator[Fact]:
     yield Fact("Servers", f"Seen with a certificate of the new root: {count(moved, 'listener')}{listed}.")
     proven = sum(finding.verdict is verifiers.Verdict.PROVEN for finding in findings)
     if findings:
-        yield Fact("Clients", f"{proven} of {len(findings)} servers that ask for a certificate passed the comparison.")
+        yield Fact(
+            "Clients", f"{proven} of {len(findings)} servers that ask for a certificate are proven to accept them."
+        )
     else:
         yield Fact("Clients", "No server asked for a client certificate of this CA.")
     if left_out := [user for user in evidence.users if user.handling is Handling.LEFT_OUT]:

@@ -84,7 +84,7 @@ def list_host_users(rotation: Rotation, host: Host) -> list[User]:
     files = CaFiles(rotation, host)
     # The system trust store has the root in several files.
     shown = [file for file in files.files if file.path == host.found.system_bundle or not file.is_system]
-    users = [_describe_ca_file(files, file, host) for file in shown]
+    users = [_describe_ca_file(rotation, files, file, host) for file in shown]
     owners = [*_iter_certificates(files.family, host), *_iter_listeners(files.family, host)]
     patterns = [*rotation.settings.leave_out, *host.settings.leave_out]
     return users + [_apply_leave_out(user, patterns) for user in owners]
@@ -96,7 +96,7 @@ def _apply_leave_out(user: User, patterns: Sequence[str]) -> User:
     return user
 
 
-def _describe_ca_file(files: CaFiles, file: File, host: Host) -> User:
+def _describe_ca_file(rotation: Rotation, files: CaFiles, file: File, host: Host) -> User:
     has_only_crls = not set(files.list_old(file)).intersection(file.certificates)
     kind = Kind.SYSTEM if file.is_system else Kind.CRL_FILE if has_only_crls else Kind.CA_FILE
     user = User(kind, host.name, file.path, Handling.HANDLED, "", services=file.services)
@@ -107,6 +107,8 @@ def _describe_ca_file(files: CaFiles, file: File, host: Host) -> User:
         return replace(user, handling=Handling.OPEN, note="lacks the new root", remedy=Remedy.FILES)
     if keeper is Keeper.NOBODY:
         return replace(user, handling=Handling.OPEN, note="lacks the new root, and the run cannot add it")
+    if keeper is Keeper.ALREADY_DONE and rotation.retires and files.can_follow(file):
+        return replace(user, handling=Handling.OPEN, note="would keep the old root", remedy=Remedy.FILES)
     notes = {Keeper.TRUST_ROLE: "trust store", Keeper.THIS_RUN: "updated", Keeper.ALREADY_DONE: "has the new root"}
     return replace(user, note=notes[keeper])
 

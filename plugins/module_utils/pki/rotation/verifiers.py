@@ -65,15 +65,17 @@ class Finding(NamedTuple):
 
 
 class Strictness(NamedTuple):
-    """The doubtful answers that count as a rejection.
+    """The doubtful answers that count against a server.
 
     Attributes:
         needs_old: it rejects a client of the old root.
         needs_new: it rejects a client of the new root, and neither its names nor an old certificate show its CAs.
+        needs_comparison: an acceptance proves nothing without the answer to the old root, which is still in use.
     """
 
     needs_old: bool = False
     needs_new: bool = False
+    needs_comparison: bool = True
 
 
 @dataclass(frozen=True)
@@ -135,7 +137,11 @@ class Proof:
             answers = [Answers(send(pair.old) if pair.old else None, send(pair.new), stranger) for pair in pairs.pairs]
         except OSError as error:
             return _describe_unreachable(server, error)
-        strictness = Strictness(server.label in self.accepted_old, not self.rotation.is_listed_call)
+        strictness = Strictness(
+            needs_old=server.label in self.accepted_old,
+            needs_new=not self.rotation.is_listed_call,
+            needs_comparison=not self.rotation.retires,
+        )
         return judge(server, naming, answers, pairs.problem, strictness)
 
 
@@ -156,7 +162,7 @@ def judge(server: Server, naming: Naming, answers: Sequence[Answers], problem: s
     if Comparison.SAME in seen or Comparison.ONLY_NEW in seen:
         return Finding(server, Verdict.PROVEN, accepts_old=Comparison.ONLY_NEW not in seen)
     if Comparison.UNCOMPARED in seen:
-        return Finding(server, Verdict.NOT_PROVEN, _UNCOMPARED)
+        return Finding(server, Verdict.NOT_PROVEN if strictness.needs_comparison else Verdict.PROVEN, _UNCOMPARED)
     if naming is Naming.ONLY_OLD:
         return Finding(server, Verdict.REJECTS, "names a client CA of the old root, but none of the new root")
     refused = seen.get(Comparison.REFUSES_ALL)
