@@ -26,7 +26,6 @@
   become: true
   # The operator's variables and tasks may use facts. Without a new root, the run only lists the users.
   gather_facts: "{{ hostvars['localhost'].__ca_rotation.rotation.settings.new | default('') | length > 0 }}"
-  any_errors_fatal: true
   tasks:
     - name: Search the host
       ansible.builtin.import_role:

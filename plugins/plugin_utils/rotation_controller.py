@@ -43,6 +43,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables imp
 NO_HOSTS = "!all"
 FIRST_SEARCH, LAST_SEARCH = "__ca_rotation_search", "__ca_rotation_last_search"
 _TRUSTED, _RENEWED, _SIGNED = "__ca_rotation_trusted", "__ca_rotation_renewed", "__ca_rotation_signed"
+_DISTRUSTED = "__ca_rotation_distrusted"
 _SCAN_FIELDS = ("name", "anchor", "anchors", "checked_at", "reason")
 """Every host gets the scan, so it has only the fields that the trust role reads."""
 
@@ -97,6 +98,9 @@ class ControllerSteps:
     def plan(self) -> Result:
         """Show the users of the old root, prepare the new CAs, and select the hosts of the next plays."""
         run, rotation = self._open(), self._rotation
+        # With --limit, a real run still gives the selected hosts the new root.
+        if not self._variables.get("ansible_limit") or (run.check_mode and rotation.settings.new):
+            self._require_answers(FIRST_SEARCH, "found", "search these hosts", "Nothing was changed.")
         is_changed = planning.plan(run)
         # In check mode, Vault does not create the new root.
         prepared = run.hosts if rotation.new_root and rotation.settings.new else []
@@ -121,14 +125,15 @@ class ControllerSteps:
     def sign(self) -> Result:
         """Prove that the servers accept the new root, and activate it."""
         run = self._open()
-        self._require_trust(run)
+        work = f"verify that these hosts trust {self._rotation.settings.new}"
+        self._require_answers(_TRUSTED, "root", work, "The CA and the server certificates were not changed.")
         findings = signing.check_verifiers(run, Stage.TRUSTED)
         accepted_old = [finding.server.label for finding in findings if finding.accepts_old]
         return {"changed": signing.activate(run), "accepted_old": accepted_old}
 
-    def _require_trust(self, run: Run) -> None:
-        roots = {host: self._get(host, _TRUSTED).get("root") for host in self._rotation.hosts}
-        signing.require_trust(run, [host for host, root in roots.items() if root == self._rotation.new_root])
+    def _require_answers(self, name: str, field: str, work: str, state: str) -> None:
+        answered = [host for host in self._rotation.hosts if field in self._get(host, name)]
+        hosts.require_answers(self._rotation, answered, work, state)
 
     def plan_update(self) -> Result:
         """Read the CAs that the operator's tasks have created, and select the hosts whose files need them."""
@@ -158,7 +163,9 @@ class ControllerSteps:
     def verify(self) -> Result:
         """Check every server. Then show the result, or retire the old root in Vault."""
         run, rotation = self._open(LAST_SEARCH), self._rotation
+        self._require_answers(LAST_SEARCH, "found", "check these hosts", "The CA signs with the new root.")
         servers.require_listed(rotation)
+        finishing.require_unbroken(run, self._open().hosts)
         findings = signing.check_verifiers(run, Stage.REISSUED)
         cas = run.read_cas()
         users = run.find_users(cas)[0]
@@ -180,6 +187,7 @@ class ControllerSteps:
     def finish(self) -> Result:
         """After the hosts have removed the old root, check every server again, and show the result."""
         run = self._open(LAST_SEARCH)
+        self._require_answers(_DISTRUSTED, "root", "remove the old root from these hosts", "It can no longer sign.")
         servers.require_listed(self._rotation)
         findings = signing.check_verifiers(run, Stage.REISSUED)
         is_changed = run.update_controller(removes_old=True)

@@ -62,7 +62,6 @@ class HostSteps:
         rotation = self._rotation
         request = CaFiles(rotation, host).build_request(removes_old=False)
         is_changed = bool(request["edits"] and self._call("follow", request).get("changed"))
-        hosts.record_reissue(rotation, self._name)
         deadline = time.monotonic() + rotation.settings.wait
         found, has_searched = Found(), False
         while hosts.list_pending_ports(rotation, host, found.listeners):

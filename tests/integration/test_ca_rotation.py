@@ -387,7 +387,7 @@ def test_roots_in_files_are_rotated(tmp_path: Path) -> None:
     )
     unreachable_run = site.rotate.run(ca_rotation_hosts="here,away")
     assert unreachable_run.rc != 0
-    assert "UNREACHABLE" in unreachable_run.output
+    assert_refused(unreachable_run, "UNREACHABLE", "could not search these hosts: away.")
     assert not (tmp_path / "signs").exists()
     site.run(ca_rotation_hosts="here")
     assert (tmp_path / "signs").exists()

@@ -28,11 +28,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.cli
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.test_ca_rotation import HERE, NO_SEARCH, ROTATE
 from lab.mutual_tls import MutualTlsServer
+from lab.operator_shell import create_home, type_command
 from lab.pki import write_private
-from lab.playbook import Playbook
+from lab.playbook import ROOT, Playbook
 from unit.pki.rotations import make_rotation
 from unit.pki.test_root_users import Terminal
 
+GUIDE = "docs/guides/pki.md"
 pytestmark = pytest.mark.both_products(extra_on_vault=True)
 
 
@@ -182,3 +184,16 @@ def test_a_role_that_still_signs_with_the_old_root_stops_the_reissue(ca, tmp_pat
 def test_wrong_names_are_refused(ca, tmp_path, settings):
     with pytest.raises(CaError, match="Nothing was changed"):
         planning.check_settings(ca.open(tmp_path, **{"mount": "pki_root", **settings}).rotation, check_mode=False)
+
+
+@pytest.mark.extra
+def test_the_guide_creates_the_root_of_a_rebuilt_mount(ca, tmp_path):
+    (command,) = re.findall(r"\$ (ansible localhost -m custodes.security_dr.ca_issuer .*)", (ROOT / GUIDE).read_text())
+    (tmp_path / "old-root.pem").write_text(ca.root)
+    ca.write("sys/mounts/pki", type="pki", config={"max_lease_ttl": "87600h"})
+    login = {"VAULT_ADDR": ca.cluster.addresses[0], "VAULT_CACERT": str(ca.cluster.ca_file)}
+    env = {**create_home(tmp_path, has_collection=True), **login, "VAULT_TOKEN": ca.cluster.root_token}
+    finished = type_command(command, tmp_path, env, {})
+    default = ca.client.request("GET", "pki/issuer/default")["data"]["issuer_name"]
+    ca.client.request("DELETE", "sys/mounts/pki")
+    assert (finished.rc, default) == (0, "root-2027"), finished.output

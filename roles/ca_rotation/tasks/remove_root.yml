@@ -9,3 +9,4 @@
 - name: Remove the old root from the other CA files, and verify the trust store
   custodes.security_dr._ca_rotation:
     step: distrust
+  register: __ca_rotation_distrusted

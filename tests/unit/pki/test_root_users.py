@@ -205,3 +205,26 @@ def test_the_old_root_is_removed_under_its_name_on_the_host(start):
 def test_a_renewal_that_breaks_a_listener_is_seen(after, is_broken):
     before = host(listeners=[listener(LEAF, SUB)])
     assert bool(servers.list_broken(make_rotation(OLD, NEW), before, after)) == is_broken
+
+
+def test_a_host_that_an_earlier_run_has_broken_is_renewed_again_and_fails_the_run(start):
+    broken = host(listeners=[listener(NEW_LEAF)])
+    run = start(broken)
+    run.rotation.cas = [pem(NEW_SUB)]
+    hosts.record_reissue(run.rotation, broken.name, is_done=True)
+    assert not hosts.needs_reissue(run.rotation, host(listeners=[listener(NEW_LEAF, NEW_SUB)]))
+    assert hosts.needs_reissue(run.rotation, broken)
+    with pytest.raises(CaError, match="web-1:443"):
+        finishing.require_unbroken(run, [broken])
+
+
+def test_a_server_that_has_never_sent_its_intermediate_is_not_broken():
+    rotation = make_rotation(OLD, NEW)
+    rotation.cas = [pem(SUB), pem(NEW_SUB)]
+    assert servers.list_broken(rotation, host(listeners=[listener(LEAF)]), [listener(NEW_LEAF)]) == []
+
+
+def test_a_virtual_host_of_another_ca_is_not_broken():
+    other = listener(make_cert("public", OTHER))
+    before = host(listeners=[listener(LEAF, SUB), other])
+    assert servers.list_broken(make_rotation(OLD, NEW), before, [listener(NEW_LEAF, NEW_SUB), other]) == []

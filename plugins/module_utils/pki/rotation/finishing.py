@@ -14,9 +14,23 @@ from ..vault_pki import VaultPki
 from . import intermediates
 from .ca_files import list_anchors, name_old_root
 from .run import Run, count, join_names
+from .servers import list_broken
+from .state import Host
 from .user_report import format_setting, name_users, tabulate
 from .users import Handling, Kind, User, list_retirement_blockers
 from .vault_cas import Ca
+
+
+def require_unbroken(run: Run, first_search: Sequence[Host]) -> None:
+    """Raise CaError if clients would reject a listener that has a new certificate."""
+    listeners = {host.name: host.found.listeners for host in run.hosts}
+    problems = [problem for host in first_search for problem in list_broken(run.rotation, host, listeners[host.name])]
+    if problems:
+        raise CaError(
+            f"Clients reject these servers: {' '.join(problems)} The CA signs with the new root. Let the renewal "
+            "install the whole chain, or add a server that needs none to ca_rotation_leave_out. Then run the playbook "
+            "again."
+        )
 
 
 def require_moved(run: Run, users: Sequence[User]) -> None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import Any
 
 from ...base.errors import CaError
@@ -16,7 +16,7 @@ from ..users.found import Listener, to_der
 from .ca_files import name_old_root
 from .family import Family, is_expired, list_shown, parse
 from .roots import read_text, write_text
-from .servers import bundle_of_host
+from .servers import bundle_of_host, list_broken
 from .state import Host, HostSettings, Rotation, select_port_patterns
 from .users import Handling, Kind, list_host_users
 
@@ -45,6 +45,15 @@ def check_host(host: Host, *, has_openssl: bool) -> None:
         raise CaError(
             "Cannot find a system trust store of Debian, RHEL or SUSE on this host. Its roots were not changed. "
             "Install ca-certificates, or set ca_rotation_bundle to the file that contains all trusted roots."
+        )
+
+
+def require_answers(rotation: Rotation, answered: Container[str], work: str, state: str) -> None:
+    """Raise CaError unless every host has done a step. Ansible goes on with the controller after a host has failed."""
+    if missing := [host for host in rotation.hosts if host not in answered]:
+        raise CaError(
+            f"The playbook could not {work}: {', '.join(missing)}. {state} Fix the errors of these hosts, which are "
+            "shown above, and run the playbook again, without --limit."
         )
 
 
@@ -82,15 +91,15 @@ def verify_trust(rotation: Rotation, host: str, bundle_text: str, required: Sequ
 def needs_reissue(rotation: Rotation, host: Host) -> bool:
     """Return whether a host renews its certificates. A host may have certificates that no search sees."""
     is_recorded = read_text(rotation.locate(f"{host.name}.reissued")).strip() == _identify_new_root(rotation)
-    if rotation.has_old_endpoints or not is_recorded:
+    if rotation.has_old_endpoints or not is_recorded or list_broken(rotation, host, host.found.listeners):
         return True
     users = [] if rotation.is_listed_call else list_host_users(rotation, host)
     return any(user.kind in (Kind.CERTIFICATE, Kind.LISTENER) and user.handling is Handling.HANDLED for user in users)
 
 
-def record_reissue(rotation: Rotation, host: str) -> None:
-    """Let later runs skip the renewal of a host. Raises FileError."""
-    write_text(rotation.locate(f"{host}.reissued"), f"{_identify_new_root(rotation)}\n")
+def record_reissue(rotation: Rotation, host: str, *, is_done: bool) -> None:
+    """Let later runs skip or repeat the renewal of a host. Raises FileError."""
+    write_text(rotation.locate(f"{host}.reissued"), f"{_identify_new_root(rotation)}\n" if is_done else "")
 
 
 def _identify_new_root(rotation: Rotation) -> str:
@@ -98,9 +107,10 @@ def _identify_new_root(rotation: Rotation) -> str:
 
 
 def list_pending_ports(rotation: Rotation, before: Host, listeners: Sequence[Listener]) -> list[int]:
-    """Return the ports of the old root that do not answer, or that the run waits for to serve a new certificate."""
+    """Return the ports of the CA that do not answer, or that the run waits for to serve a new certificate."""
     family = Family(rotation, list_shown(before.found))
-    ports = {listener.port for listener in before.found.listeners if family.needs_old_root(listener.chain)}
+    served = [listener for listener in before.found.listeners if listener.chain]
+    ports = {one.port for one in served if family.needs_old_root(one.chain) or family.is_new(one.chain[0])}
     unchanged = {listener.port for listener in listeners if family.needs_old_root(listener.chain)}
     silent = ports.difference(listener.port for listener in listeners)
     return sorted(silent if rotation.is_listed_call else silent | (ports & unchanged))

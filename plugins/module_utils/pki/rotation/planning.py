@@ -41,7 +41,7 @@ def check_settings(rotation: Rotation, *, check_mode: bool) -> None:
 
 
 def _list_missing_for_files(rotation: Rotation, settings: Settings) -> str:
-    needed = {"new_file": settings.new_file} if settings.new or rotation.is_recovery else {}
+    needed = {"new_file": settings.new_file} if settings.new or not settings.old_file else {}
     if not rotation.is_recovery:
         needed |= {"old": settings.old or settings.retire, "old_file": settings.old_file}
     return " and ".join(f"ca_rotation_{name}" for name, value in needed.items() if not value)
@@ -127,11 +127,6 @@ def _forecast(run: Run, cas: Sequence[Ca]) -> None:
         Forecast(run.vault.client, rotation, replaced, run.terminal.warn).check(run.check_mode)
     if not run.check_mode:
         return
-    if missing := sorted(set(rotation.hosts).difference(host.name for host in run.hosts)):
-        raise CaError(
-            f"The real run could not verify that these hosts trust {rotation.settings.new}: {', '.join(missing)}. "
-            "Nothing was changed. Run the playbook without --limit."
-        )
     scan = [] if rotation.is_recovery else servers.scan_listed(rotation, roots.bundle_both(rotation))
     if unread := [entry for entry in scan if "serial" not in entry]:
         raise CaError(

@@ -58,11 +58,15 @@ def read_from_files(rotation: Rotation) -> None:
 def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
     """Read the roots of the provider ``vault_pki``. Raises CaError and VaultError."""
     settings = rotation.settings
+    if rotation.is_recovery and settings.old_file and not settings.new:
+        # A list of the users needs no rebuilt CA.
+        rotation.old_roots = [read_root_file(settings.old_file)]
+        return
     if not rotation.is_listed_call:
         settings.mount = _choose_mount(vault, settings.mount)
     pki = VaultPki(vault.client.request, settings.mount)
     rows = pki.describe_issuers()
-    names = ", ".join(row["name"] or row["id"] for row in rows)
+    names = ", ".join(row["name"] or row["id"] for row in rows) or "none"
     by_reference = {reference: row for row in rows for reference in (row["name"], row["id"]) if reference}
     active = next((row for row in rows if row["state"] == "active"), None)
     new = by_reference.get(settings.new) if settings.new or not rotation.is_recovery else active
@@ -72,7 +76,7 @@ def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
     if rotation.is_recovery:
         if not new or not _signs(rotation.new_root, active):
             raise CaError(
-                f"{settings.new or 'No root'} is not the default issuer of {settings.mount}. Available issuers: "
+                f"{settings.new or 'The new root'} is not the default issuer of {settings.mount}. Available issuers: "
                 f"{names}. Nothing was changed. Set ca_rotation_new to the default issuer, or prepare and activate "
                 "the new root with the ca_issuer module."
             )

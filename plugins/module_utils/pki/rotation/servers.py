@@ -95,18 +95,29 @@ def list_rejected(rotation: Rotation, host: str) -> list[str]:
 
 
 def list_broken(rotation: Rotation, before: Host, after: Sequence[Listener]) -> list[str]:
-    """Return a sentence for each port of a host that served a valid certificate of the CA, and no longer does."""
-    both, problems = bundle_both(rotation), []
+    """Return a sentence for each listener of the CA that has gone, or whose new certificate clients would reject."""
     family = Family(rotation, list_shown(before.found))
-    for port in sorted({one.port for one in before.found.listeners if family.needs_old_root(one.chain)}):
-        earlier = [one.chain for one in before.found.listeners if one.port == port]
-        current = [one.chain for one in after if one.port == port]
-        if not current:
-            problems.append(f"{before.name}:{port} no longer answers a TLS handshake.")
-        elif any(verdict.chain_valid for verdict in _verify_chains(earlier, both)):
-            changed = _verify_chains((chain for chain in current if chain not in earlier), both)
-            problems += [f"{before.name}:{port}: {verdict.cause}" for verdict in changed if not verdict.chain_valid]
-    return problems
+    old = [one for one in before.found.listeners if family.needs_old_root(one.chain)]
+    silent = sorted({one.port for one in old}.difference(one.port for one in after))
+    problems = [f"{before.name}:{port} no longer answers a TLS handshake." for port in silent]
+    both = bundle_both(rotation)
+    valid = {one.port for one in old if any(verdict.chain_valid for verdict in _verify_chains([one.chain], both))}
+    # The clients of a server that has never sent its intermediate must have it themselves.
+    excused = {one.port for one in old} - valid
+    unchanged = [one.chain for one in before.found.listeners if one.chain and not family.is_new(one.chain[0])]
+    labels_by_cause: dict[str, list[str]] = {}
+    for listener in (one for one in after if one.chain and one.chain not in unchanged and one.port not in excused):
+        # An earlier run may have installed the certificate.
+        is_checked = listener.port in valid or (family.is_new(listener.chain[0]) and not rotation.is_listed_call)
+        for verdict in _verify_chains([listener.chain] if is_checked else [], both):
+            if not verdict.chain_valid:
+                labels_by_cause.setdefault(verdict.cause, []).append(label_listener(before.name, listener))
+    return problems + [f"{', '.join(labels)}: {cause}" for cause, labels in labels_by_cause.items()]
+
+
+def label_listener(host: str, listener: Listener) -> str:
+    """Return a listener for a message."""
+    return f"{host}:{listener.port}" + (f" ({listener.server_name})" if listener.server_name else "")
 
 
 def scan_found(rotation: Rotation, hosts: Iterable[Host]) -> Scan:

@@ -16,7 +16,7 @@ from ...report.model import Verdict as Headline
 from ..endpoints import Endpoint
 from ..users.found import Listener
 from ..vault_pki import VaultPki
-from . import intermediates, servers
+from . import hosts, intermediates, servers
 from .answers import TIMEOUT
 from .ca_files import CaFiles, Keeper
 from .family import Family, is_root
@@ -36,16 +36,6 @@ class Stage(Enum):
     ACTIVE = "The CA signs with the new root, but this run has reissued no certificate. Pause automatic renewals."
     FIRST_BATCH = "The first hosts have new certificates. The remaining hosts keep theirs."
     REISSUED = "The CA signs with the new root, and the certificates were reissued. Clients may be rejected now."
-
-
-def require_trust(run: Run, verified: Collection[str]) -> None:
-    """Raise CaError unless this run has verified the trust store of every host."""
-    if missing := [host for host in run.rotation.hosts if host not in verified]:
-        raise CaError(
-            f"The playbook could not verify that these hosts trust {run.rotation.settings.new}: {', '.join(missing)}. "
-            "The CA and the server certificates were not changed. Make the hosts reachable, then run the playbook "
-            "again without --limit."
-        )
 
 
 def check_verifiers(run: Run, stage: Stage, accepted_old: Collection[str] = ()) -> list[Finding]:
@@ -78,9 +68,8 @@ def _list_servers(run: Run) -> list[Server]:
     found = []
     for host in run.hosts:
         for listener in (listener for listener in host.found.listeners if listener.asks_clients):
-            name = f" ({listener.server_name})" if listener.server_name else ""
             endpoint = Endpoint(listener.address, listener.port, listener.server_name or None)
-            label = f"{host.name}:{listener.port}{name}"
+            label = servers.label_listener(host.name, listener)
             found.append(Server(label, endpoint, run.route(host.name, listener), listener.service))
     for endpoint in run.rotation.endpoints:
         connect = partial(socket.create_connection, (endpoint.host, endpoint.port), TIMEOUT)
@@ -136,14 +125,16 @@ def check_signing(run: Run) -> None:
 
 
 def check_batch(run: Run, listeners: Mapping[str, Sequence[Listener]]) -> None:
-    """Raise CaError if clients reject a reissued certificate. `listeners` are those of the batch after its renewal."""
+    """Record the renewal of a batch, whose `listeners` have been read again. Raises CaError if clients reject one."""
     rotation = run.rotation
     problems = servers.list_rejected(rotation, list(listeners)[-1])
     for host in (host for host in run.hosts if host.name in listeners):
         problems += servers.list_broken(rotation, host, listeners[host.name])
+    for name in listeners:
+        hosts.record_reissue(rotation, name, is_done=not problems)
     if problems:
         raise CaError(
             f"Clients reject these servers after the renewal: {' '.join(problems)} The remaining hosts keep their "
             "certificates. Check which root the CA signs with, and which chain the renewal installs. Then run the "
-            "playbook again."
+            "playbook again, which renews these hosts again."
         )

@@ -62,10 +62,10 @@ def build_plan(run: Run, users: Sequence[User], issued: Issued, further_steps: S
 
 def _describe_work(rotation: Rotation) -> str:
     old, new = rotation.old_name, rotation.settings.new
-    if rotation.is_recovery:
-        return f"Replace the lost root {old} by {new}" if old else f"Distribute {new}, without knowing the lost root"
     if not new:
         return f"The users of the root {old}"
+    if rotation.is_recovery:
+        return f"Replace the lost root {old} by {new}" if old else f"Distribute {new}, without knowing the lost root"
     return f"Replace the root {old} by {new}{', and retire it' if rotation.retires else ''}"
 
 
