@@ -126,7 +126,7 @@ class ControllerSteps:
         """Prove that the servers accept the new root, and activate it."""
         run = self._open()
         work = f"verify that these hosts trust {self._rotation.settings.new}"
-        self._require_answers(_TRUSTED, "root", work, "The CA and the server certificates were not changed.")
+        self._require_answers(_TRUSTED, "is_verified", work, "The CA and the server certificates were not changed.")
         findings = signing.check_verifiers(run, Stage.TRUSTED)
         accepted_old = [finding.server.label for finding in findings if finding.accepts_old]
         return {"changed": signing.activate(run), "accepted_old": accepted_old}
@@ -187,7 +187,9 @@ class ControllerSteps:
     def finish(self) -> Result:
         """After the hosts have removed the old root, check every server again, and show the result."""
         run = self._open(LAST_SEARCH)
-        self._require_answers(_DISTRUSTED, "root", "remove the old root from these hosts", "It can no longer sign.")
+        self._require_answers(
+            _DISTRUSTED, "is_verified", "remove the old root from these hosts", "It can no longer sign."
+        )
         servers.require_listed(self._rotation)
         findings = signing.check_verifiers(run, Stage.REISSUED)
         is_changed = run.update_controller(removes_old=True)
@@ -196,7 +198,5 @@ class ControllerSteps:
         return {"changed": is_changed}
 
     def _show_result(self, run: Run, users: list[User], findings: list[Finding]) -> None:
-        answers = [self._get(host, _TRUSTED) for host in self._rotation.hosts]
-        units = [str(unit) for answer in answers for unit in answer.get("not_reloaded", ())]
         notices = get_start_warnings(self._variables)
-        run.terminal.show_result(build_result(run, Evidence(users, findings, units, notices)))
+        run.terminal.show_result(build_result(run, Evidence(users, findings, notices)))

@@ -10,7 +10,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
+from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.servers import POLL_SECONDS
@@ -54,14 +56,16 @@ class HostSteps:
             return {"changed": bool(answer.get("changed"))}
         old = rotation.old_roots if hosts.needs_old_root(rotation) and not removes_old else []
         hosts.verify_trust(rotation, self._name, str(answer.get("bundle_text")), [*old, rotation.new_root])
-        not_reloaded = [f"{unit} on {self._name}" for unit in answer.get("not_reloaded") or ()]
-        return {"changed": bool(answer.get("changed")), "root": rotation.new_root, "not_reloaded": not_reloaded}
+        return {"changed": bool(answer.get("changed")), "is_verified": True}
 
     def confirm(self, host: Host) -> Result:
         """After the renewal, repair the CA files that it has replaced, and wait until the listeners serve again."""
         rotation = self._rotation
         request = CaFiles(rotation, host).build_request(removes_old=False)
-        is_changed = bool(request["edits"] and self._call("follow", request).get("changed"))
+        answer = self._call("follow", request) if request["edits"] else {}
+        if answer.get("edited"):
+            paths = escape_line(", ".join(map(str, answer["edited"])))
+            Display().warning(f"The renewal on {self._name} has dropped CAs from {paths}. The run has put them back.")
         deadline = time.monotonic() + rotation.settings.wait
         found, has_searched = Found(), False
         while hosts.list_pending_ports(rotation, host, found.listeners):
@@ -69,4 +73,4 @@ class HostSteps:
                 break
             time.sleep(POLL_SECONDS if has_searched else 0)
             found, has_searched = Found.from_dict(self.search(host.settings, [])["found"]), True
-        return {"changed": is_changed, "listeners": found.to_dict()["listeners"]}
+        return {"changed": bool(answer.get("changed")), "listeners": found.to_dict()["listeners"]}

@@ -58,7 +58,7 @@ _TYPES: dict[str, dict[str, Any]] = {
     "wait": {"type": WHOLE_SECONDS},
     "configmap_delay": {"type": WHOLE_SECONDS},
     "replace_intermediates": {"type": "bool"},
-    **dict.fromkeys(("files", "leave_out", "retire_without", "directories", "reissue_services"), _PATTERNS),
+    **dict.fromkeys(("files", "restart", "leave_out", "retire_without", "directories", "reissue_services"), _PATTERNS),
 }
 _LOG_OUTPUTS = ("fluent_bit_primary", "fluent_bit_secondary", "fluent_bit_s3")
 
@@ -114,7 +114,7 @@ class RotationInput:
 
     def read_host(self) -> HostSettings:
         """Return the settings of the task's host."""
-        own = self.read("reissue_tasks", "reissue_services", "trust_role", "bundle", "files", "leave_out")
+        own = self.read("reissue_tasks", "reissue_services", "trust_role", "bundle", "files", "restart", "leave_out")
         self._require_tasks(own["reissue_tasks"])
         has_own_role = own["trust_role"] != _TRUST_ROLE
         stores = self._get("trust_store_bundles | default([]) + trust_store_java_keystores | default([])")
@@ -130,6 +130,7 @@ class RotationInput:
             root_names={pem: str(root.get("name")) for root in roots for pem in split_pems(str(root.get("content")))},
             sources=list(self._iter_log_sources()),
             files=own["files"],
+            restart=own["restart"],
             leave_out=own["leave_out"],
         )
 

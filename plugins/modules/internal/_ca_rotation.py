@@ -78,29 +78,26 @@ def main() -> None:
 
 
 def _search(module: SecurityDrModule, request: dict[str, Any]) -> dict[str, Any]:
-    found = search(Request(**request), find_system_store(module.get_bin_path), Proc())
+    found = search(Request(**request), find_system_store(module.get_bin_path), Proc(), module.run_program)
     has_openssl = module.run_program(["openssl", "version"])[0] == 0
     return {"changed": False, "found": found.to_dict(), "has_openssl": has_openssl}
 
 
 def _follow(module: SecurityDrModule, request: dict[str, Any]) -> dict[str, Any]:
     check_mode, run = module.check_mode, module.run_program
-    edited = [apply_to_directory(Edit(**edit), run, check_mode=check_mode) for edit in request["directories"]]
-    edited += [apply_edit(Edit(**edit), check_mode=check_mode) for edit in request["edits"]]
+    linked = [apply_to_directory(Edit(**edit), run, check_mode=check_mode) for edit in request["directories"]]
+    edited = [edit["path"] for edit in request["edits"] if apply_edit(Edit(**edit), check_mode=check_mode)]
+    is_changed = any(linked) or bool(edited)
     if check_mode:
-        return {"changed": any(edited)}
-    reloads = reload_units(request["files_by_unit"], request["restarted"], run)
+        return {"changed": is_changed}
+    is_changed |= reload_units(request["files_by_unit"], request["restarted"], run)
     bundle = read(request["bundle"], MAX_STORE_BYTES)
     if bundle is None:
         raise TlsError(
             f"Cannot verify the roots of this host: {request['bundle']} does not exist. Set ca_rotation_bundle to the "
             "file that contains all trusted roots."
         )
-    return {
-        "changed": any(edited) or any(reloads.values()),
-        "not_reloaded": [unit for unit, is_reloaded in reloads.items() if not is_reloaded],
-        "bundle_text": decode_text(bundle.data),
-    }
+    return {"changed": is_changed, "edited": edited, "bundle_text": decode_text(bundle.data)}
 
 
 if __name__ == "__main__":

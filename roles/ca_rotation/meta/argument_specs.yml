@@ -92,13 +92,20 @@ argument_specs:
         type: list
         elements: str
         default: []
+      ca_rotation_restart:
+        description: >-
+          systemd units that the run restarts when the roots of their host have changed, as C(UNIT) or C(HOST:UNIT), with wildcards. It restarts
+          them on all hosts simultaneously, so never list Vault.
+        type: list
+        elements: str
+        default: []
       ca_rotation_replace_intermediates:
         description: Whether the run replaces the intermediates in Vault with new ones, which have new keys, and lets their roles follow.
         type: bool
         default: false
       ca_rotation_leave_out:
         description: >-
-          Users of the old root that you handle yourself, with wildcards: C(HOST:PATH), C(HOST:PORT), C(issuer:MOUNT/NAME), C(role:MOUNT/NAME) or
+          Users of the old root that you handle yourself, with wildcards: C(HOST:PATH), C(HOST:PORT), C(HOST:UNIT), C(issuer:MOUNT/NAME), C(role:MOUNT/NAME) or
           C(certificate:NAME). Without C(HOST:), an entry applies to all hosts. Such a port is not contacted.
         type: list
         elements: str

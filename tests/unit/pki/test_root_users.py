@@ -106,7 +106,7 @@ def test_a_file_with_only_an_intermediate_does_not_get_the_root():
     files = CaFiles(rotation, host(file("/sub.pem", SUB), file("/root.pem", OTHER, OLD)))
     assert [edit["present"] for edit in files.build_request(removes_old=False)["edits"]] == [
         [pem(SUB), pem(NEW_SUB)],
-        [pem(OLD), pem(NEW)],
+        [pem(OTHER), pem(OLD), pem(NEW)],
     ]
     assert [edit["absent"] for edit in files.build_request(removes_old=True)["edits"]] == [[pem(SUB)], [pem(OLD)]]
 
@@ -117,6 +117,18 @@ def test_the_readers_of_the_system_roots_are_reloaded(settings, reloaded):
     found = host(file(SYSTEM, OLD, is_system=True, services=["nginx.service"]), services=services)
     request = CaFiles(make_rotation(OLD, NEW, **settings), found).build_request(removes_old=False)
     assert set(request["files_by_unit"]) == {*reloaded, "fluent-bit.service"}
+
+
+def test_a_service_without_a_reload_is_restarted_only_with_its_setting_which_omits_vault(start):
+    units = ["poll.service", "vault.service"]
+    found = host(file("/a.pem", OLD, services=units), services=[Service(unit, can_reload=False) for unit in units])
+    stopped = start(found, files=["/a.pem"])
+    with pytest.raises(CaError):
+        planning.plan(stopped)
+    run = start(found, files=["/a.pem"], **stopped.terminal.read_settings())
+    planning.plan(run)
+    request = CaFiles(run.rotation, found).build_request(removes_old=False)
+    assert (list(request["files_by_unit"]), request["restarted"]) == (["poll.service"], ["poll.service"])
 
 
 def test_a_service_that_keeps_its_roots_is_named(start):

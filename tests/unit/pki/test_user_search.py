@@ -61,7 +61,7 @@ def test_a_root_is_found_by_its_content(data, is_appendable):
 def test_a_key_never_leaves_the_host(tmp_path):
     pair = make_cert("server")
     (tmp_path / "server.pem").write_bytes(pair.key_pem + pair.pem)
-    found = search.search(search.Request([str(tmp_path)], [], [], NO_PORTS), None, Proc(str(tmp_path)))
+    found = search.search(search.Request([str(tmp_path)], [], [], NO_PORTS), None, Proc(str(tmp_path)), None)
     assert [(file.certificates, file.has_key) for file in found.files] == [([pem(pair)], True)]
     assert pair.key_pem.decode().splitlines()[1] not in json.dumps(found.to_dict())
     assert Found.from_dict(found.to_dict()) == found
@@ -87,7 +87,7 @@ def test_the_files_of_our_agents_are_ours(tmp_path, monkeypatch):
     for name in ("custodes/vault-ca.pem", "canary.pem", "custodes-ca-primary.pem", "other.pem"):
         (tmp_path / name).write_text(OLD)
     (tmp_path / "custodes/canary.json").write_text(json.dumps({"vault": {"ca_cert": str(tmp_path / "canary.pem")}}))
-    found = search.search(search.Request([str(tmp_path)], [], [], NO_PORTS), None, Proc(str(tmp_path)))
+    found = search.search(search.Request([str(tmp_path)], [], [], NO_PORTS), None, Proc(str(tmp_path)), None)
     assert [file.path for file in found.files if not file.is_ours] == [str(tmp_path / "other.pem")]
     assert len(found.files) == 4
 
@@ -141,7 +141,7 @@ def test_a_directory_with_hash_links_follows(tmp_path):
         return subprocess.run(command, capture_output=True, check=False).returncode, ""
 
     def rotate(*, removes_old):
-        found = search.search(search.Request([str(directory)], [], [], NO_PORTS), None, Proc(str(tmp_path)))
+        found = search.search(search.Request([str(directory)], [], [], NO_PORTS), None, Proc(str(tmp_path)), None)
         rotation = make_rotation(old, new, files=["*/root.pem"])
         request = CaFiles(rotation, Host("web-1", HostSettings(), found)).build_request(removes_old=removes_old)
         for edit in request["directories"]:
@@ -166,20 +166,17 @@ def test_a_directory_with_hash_links_follows(tmp_path):
         assert list_trusted() == trusted
 
 
-def test_a_reload_is_neither_lost_nor_repeated_and_never_a_restart(tmp_path, monkeypatch):
+def test_a_reload_is_neither_lost_nor_repeated(tmp_path, monkeypatch):
     monkeypatch.setattr(follow, "MARKERS", str(tmp_path / "markers"))
     (tmp_path / "ca.pem").write_text(OLD)
-    units = {unit: [str(tmp_path / "ca.pem")] for unit in ("nginx.service", "vault.service", "fluent-bit.service")}
+    units = {unit: [str(tmp_path / "ca.pem")] for unit in ("nginx.service", "fluent-bit.service")}
     calls = []
 
     def systemctl(command):
-        if command[1] == "show":
-            return 0, "yes" if command[-1] == "nginx.service" else "no"
         calls.append((command[1], command[-1]))
         return 0, ""
 
     with pytest.raises(TlsError):
         follow.reload_units(units, ["fluent-bit.service"], lambda _command: (1, "failed"))
-    outcomes = [follow.reload_units(units, ["fluent-bit.service"], systemctl) for _run in range(2)]
+    assert [follow.reload_units(units, ["fluent-bit.service"], systemctl) for _run in range(2)] == [True, False]
     assert calls == [("try-reload-or-restart", "nginx.service"), ("try-restart", "fluent-bit.service")]
-    assert outcomes[1] == {"vault.service": False}

@@ -89,23 +89,33 @@ class CaFiles:
         services = [service for service in self._host.found.services if service.is_unit]
         files_by_unit = {}
         for service in services:
-            if paths := [file.path for file in self.files if self._needs_reload(file, service)]:
+            paths = self.list_changing(service)
+            if paths and (service.can_reload or self.is_restarted(service)):
                 files_by_unit[service.name] = paths
-        restarted = [service.name for service in services if service.is_ours]
+        restarted = [service.name for service in services if self.is_restarted(service)]
         changes = {"edits": edits, "directories": directories}
         return {**changes, "files_by_unit": files_by_unit, "restarted": restarted, "bundle": self._host.bundle}
 
+    def list_changing(self, service: Service) -> list[str]:
+        """Return the files that a service must read again."""
+        return [file.path for file in self.files if self._needs_reload(file, service)]
+
+    def is_restarted(self, service: Service) -> bool:
+        """Return whether the run may restart a service, which can drop connections or seal a Vault."""
+        patterns = [*self._rotation.settings.restart, *self._host.settings.restart]
+        return service.is_ours or is_matched(self._host.name, service.name, patterns)
+
     def build_edit(self, file: File, *, removes_old: bool) -> Edit:
-        """Return the change to a file. Until the retirement, it also gets back old CAs that a renewal has dropped."""
+        """Return the change to a file. Until the retirement, it also gets back the CAs that a renewal has dropped."""
         new = [*self._list_new_cas(file), *self._list_new_crls(file)]
         if removes_old:
             return Edit(file.path, new, self.list_old(file))
-        return Edit(file.path, [*self._list_old_cas(file), *new])
+        return Edit(file.path, list(dict.fromkeys([*file.certificates, *new])))
 
     def _needs_reload(self, file: File, service: Service) -> bool:
         unit = service.name
-        if service.is_ours:
-            # Fluent Bit also uses the system's roots without naming them.
+        if self.is_restarted(service):
+            # A service uses the system's roots without naming them.
             return file.is_system or unit in file.services
         if unit not in file.services:
             return False

@@ -21,6 +21,12 @@ from .user_report import build_plan, name_users, to_pattern
 from .users import Handling, Kind, Remedy, User
 from .vault_cas import Ca, VaultCas
 
+_OFFERS = {
+    Remedy.FILES: ("update", "open file"),
+    Remedy.RESTART: ("restart", "service"),
+    Remedy.INTERMEDIATES: ("replace", "intermediate"),
+}
+
 
 def check_settings(rotation: Rotation, *, check_mode: bool) -> None:
     """Raise CaError unless the variables describe a rotation. A list of the users needs no new root."""
@@ -152,13 +158,14 @@ def _note_progress(run: Run, users: Sequence[User]) -> None:
 def _decide(run: Run, pending: list[User]) -> None:
     """Ask about the open users, and add the answers to the settings. Raises CaError if some stay open."""
     settings = run.rotation.settings
-    offered = [user for user in pending if user.remedy in (Remedy.FILES, Remedy.INTERMEDIATES)]
+    offered = [user for user in pending if user.remedy in _OFFERS]
     others = [user for user in pending if user not in offered]
     answer = None
     if offered and not run.check_mode:
         answer = run.terminal.ask(f"To let this run {_describe_offer(offered)}, type yes")
         if answer == "yes":
             settings.files += [to_pattern(user.subject) for user in offered if user.remedy is Remedy.FILES]
+            settings.restart += name_users(user for user in offered if user.remedy is Remedy.RESTART)
             settings.replace_intermediates |= any(user.remedy is Remedy.INTERMEDIATES for user in offered)
             pending = others
     if pending and not run.check_mode:
@@ -183,8 +190,7 @@ def _decide(run: Run, pending: list[User]) -> None:
 
 
 def _describe_offer(offered: Sequence[User]) -> str:
-    works = {Remedy.FILES: ("update", "open file"), Remedy.INTERMEDIATES: ("replace", "intermediate")}
-    numbers = Counter(works[user.remedy] for user in offered)
+    numbers = Counter(_OFFERS[user.remedy] for user in offered)
     return " and ".join(f"{verb} {count(number, noun)}" for (verb, noun), number in numbers.items())
 
 

@@ -28,13 +28,11 @@ class Evidence(NamedTuple):
 
     Attributes:
         users: those that the last search has found.
-        not_reloaded: the units whose files have changed, but that have no reload.
         notices: the warnings about the variables.
     """
 
     users: Sequence[User]
     findings: Sequence[verifiers.Finding]
-    not_reloaded: Sequence[str]
     notices: Sequence[str]
 
 
@@ -66,8 +64,6 @@ def _iter_attention(run: Run, evidence: Evidence) -> Iterator[Notice]:
         yield Notice(f"These certificates are still from the old root: {_name(holders)}.")
     if others := [user for user in remaining if user.kind not in _HOLDERS and user.handling is Handling.OPEN]:
         yield Notice(f"The run has not handled these users: {_name(others)}. A run with --check prints their settings.")
-    if evidence.not_reloaded:
-        yield Notice(f"Restart these services, which cannot reload their CAs: {join_names(evidence.not_reloaded)}.")
     yield from list_restarts(run, is_done=True)
     if run.rotation.retires and (kept := _list_files(run, (Keeper.ALREADY_DONE, Keeper.NOBODY, Keeper.LEFT_OUT))):
         yield Notice(f"These files still have the old root or its CRLs: {join_names(kept, 10)}.")
@@ -130,5 +126,6 @@ def _format_retirement(run: Run) -> str:
     settings = run.rotation.settings
     names = {"ca_rotation_new": settings.new, "ca_rotation_retire": run.rotation.old_name}
     command = format_playbooks("rotate_root_ca", inventory=run.inventories, **names)
-    decisions = {"ca_rotation_files": settings.files, "ca_rotation_leave_out": settings.leave_out}
-    return f"{command} -e {shlex.quote(json.dumps(decisions))}" if any(decisions.values()) else command
+    lists = {"files": settings.files, "restart": settings.restart, "leave_out": settings.leave_out}
+    decisions = {f"ca_rotation_{name}": patterns for name, patterns in lists.items() if patterns}
+    return f"{command} -e {shlex.quote(json.dumps(decisions))}" if decisions else command

@@ -37,6 +37,7 @@ class Settings:
     activate_tasks: str
     replace_intermediates: bool
     files: list[str]
+    restart: list[str]
     leave_out: list[str]
     retire: str
     retire_without: list[str]
@@ -142,6 +143,7 @@ class HostSettings:
     root_names: dict[str, str] = field(default_factory=dict)
     sources: list[str] = field(default_factory=list)
     files: list[str] = field(default_factory=list)
+    restart: list[str] = field(default_factory=list)
     leave_out: list[str] = field(default_factory=list)
 
 

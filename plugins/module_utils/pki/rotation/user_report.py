@@ -103,6 +103,9 @@ def _iter_remedies(rotation: Rotation, users: Sequence[User]) -> Iterator[Fix]:
     by_remedy = {remedy: [user for user in pending if user.remedy is remedy and not user.fix] for remedy in Remedy}
     if by_remedy[Remedy.FILES]:
         yield offer_files(rotation, (user.subject for user in by_remedy[Remedy.FILES]))
+    if stuck := by_remedy[Remedy.RESTART]:
+        advice = "Leave out a service that reads its files for each connection. To let the run restart the others, set:"
+        yield Fix(advice, format_setting(Remedy.RESTART.value, settings.restart, name_users(stuck)))
     if by_remedy[Remedy.INTERMEDIATES]:
         advice = "To let the run replace the intermediates, with new keys, set:"
         yield Fix(advice, f"{Remedy.INTERMEDIATES.value}: true")
@@ -126,17 +129,19 @@ def list_restarts(run: Run, *, is_done: bool = False) -> list[Notice]:
     """Return a notice on the services that read their roots only at their start. `is_done`: the roots have changed."""
     hosts_by_service: dict[str, list[str]] = {}
     for host in run.hosts:
-        changed = CaFiles(run.rotation, host).select(Keeper.TRUST_ROLE, Keeper.THIS_RUN)
+        ca_files = CaFiles(run.rotation, host)
+        changed = ca_files.select(Keeper.TRUST_ROLE, Keeper.THIS_RUN)
         for service in host.found.services:
             has_restarted = is_done and service.started_at > host.found.system_changed_at
             uses_system = any(file.is_system for file in changed) and not has_restarted
             names_file = any(service.name in file.services and not file.is_system for file in changed)
-            if service.keeps_roots and (uses_system or names_file):
+            is_stuck = (uses_system or names_file) if service.keeps_roots else (names_file and not service.is_unit)
+            if is_stuck and not (service.is_unit and ca_files.is_restarted(service)):
                 hosts_by_service.setdefault(service.name, []).append(host.name)
     if not hosts_by_service:
         return []
     names = "; ".join(f"{service} on {join_names(hosts, 2)}" for service, hosts in sorted(hosts_by_service.items()))
     advice = "Restart those that connect to a server of this CA"
     if not is_done:
-        advice += ". The run restarts only those in trust_store_environment_services, where Vault must not be"
+        advice += ", or add them to ca_rotation_restart. Restart Vault only yourself, because that can seal it"
     return [Notice(f"These services may read their roots only at their start: {names}. {advice}.")]

@@ -26,6 +26,7 @@ class Kind(Enum):
     SYSTEM = "system roots"
     CA_FILE = "CA file"
     CRL_FILE = "CRL file"
+    SERVICE = "service"
     CERTIFICATE = "certificate"
     LISTENER = "listener"
     VERIFIER = "asks for client certificates"
@@ -47,6 +48,7 @@ class Remedy(Enum):
 
     FILES = "ca_rotation_files"
     INTERMEDIATES = "ca_rotation_replace_intermediates"
+    RESTART = "ca_rotation_restart"
     RENEWAL = "ca_rotation_reissue_tasks"
     OPERATOR = "ca_rotation_leave_out"
 
@@ -85,7 +87,11 @@ def list_host_users(rotation: Rotation, host: Host) -> list[User]:
     # The system trust store has the root in several files.
     shown = [file for file in files.files if file.path == host.found.system_bundle or not file.is_system]
     users = [_describe_ca_file(rotation, files, file, host) for file in shown]
-    owners = [*_iter_certificates(files.family, host), *_iter_listeners(files.family, host)]
+    owners = [
+        *_iter_services(files, host),
+        *_iter_certificates(files.family, host),
+        *_iter_listeners(files.family, host),
+    ]
     patterns = [*rotation.settings.leave_out, *host.settings.leave_out]
     return users + [_apply_leave_out(user, patterns) for user in owners]
 
@@ -111,6 +117,19 @@ def _describe_ca_file(rotation: Rotation, files: CaFiles, file: File, host: Host
         return replace(user, handling=Handling.OPEN, note="would keep the old root", remedy=Remedy.FILES)
     notes = {Keeper.TRUST_ROLE: "trust store", Keeper.THIS_RUN: "updated", Keeper.ALREADY_DONE: "has the new root"}
     return replace(user, note=notes[keeper])
+
+
+def _iter_services(files: CaFiles, host: Host) -> Iterator[User]:
+    for service in host.found.services:
+        if service.is_ours or not service.is_unit or not files.list_changing(service):
+            continue
+        user = User(Kind.SERVICE, host.name, service.name, Handling.OPEN, "cannot reload its CA files")
+        if files.is_restarted(service):
+            yield replace(user, handling=Handling.HANDLED, note="restarted")
+        elif not service.can_reload:
+            # A restart of all nodes could seal a cluster.
+            is_vault = "vault" in service.name or "bao" in service.name
+            yield user if is_vault else replace(user, remedy=Remedy.RESTART)
 
 
 def _iter_certificates(family: Family, host: Host) -> Iterator[User]:

@@ -75,26 +75,21 @@ def apply_to_directory(edit: Edit, run: Run, *, check_mode: bool = False) -> boo
     return bool(changes)
 
 
-def reload_units(files_by_unit: Mapping[str, Sequence[str]], restarted: Sequence[str], run: Run) -> dict[str, bool]:
-    """Reload each unit whose files have changed since its last reload. Raises FileError and TlsError.
+def reload_units(files_by_unit: Mapping[str, Sequence[str]], restarted: Sequence[str], run: Run) -> bool:
+    """Reload each unit whose files have changed since its last reload. Return whether there was one.
 
-    Only the units in `restarted` are ever restarted, because a restart can drop connections or seal a Vault.
-
-    Returns:
-        Whether the reload was possible, for each unit that needed one.
+    The units in `restarted` are restarted instead. Raises FileError and TlsError.
     """
-    outcomes = {}
+    is_changed = False
     for unit, paths in files_by_unit.items():
         marker, digest = f"{MARKERS}/{os.path.basename(unit)}", _digest(paths)
         recorded = read(marker, len(digest))
-        if recorded and recorded.data == digest:
-            continue
-        outcomes[unit] = unit in restarted or _systemctl(run, "show", "--property=CanReload", "--value", unit) == "yes"
-        if outcomes[unit]:
+        if recorded is None or recorded.data != digest:
             _systemctl(run, "try-restart" if unit in restarted else "try-reload-or-restart", unit)
             ensure_directory(MARKERS, Permissions(0o700))
             put(marker, Content(digest, 0o600))
-    return outcomes
+            is_changed = True
+    return is_changed
 
 
 def _digest(paths: Sequence[str]) -> bytes:
@@ -102,12 +97,10 @@ def _digest(paths: Sequence[str]) -> bytes:
     return hashlib.sha256(b"".join(content.data for content in contents if content)).hexdigest().encode()
 
 
-def _systemctl(run: Run, *arguments: str) -> str:
-    *words, unit = arguments
-    code, output = run(["systemctl", *words, "--", unit])
+def _systemctl(run: Run, verb: str, unit: str) -> None:
+    code, output = run(["systemctl", verb, "--", unit])
     if code != 0:
         raise TlsError(
-            f"systemctl {' '.join(arguments)} exited with {code}: {output.strip()[-500:]} The CA files of this host "
-            f"were updated. Check journalctl -u {unit}, and run the playbook again."
+            f"systemctl {verb} {unit} exited with {code}: {output.strip()[-500:]} The CA files of this host were "
+            f"updated. Check journalctl -u {unit}, and run the playbook again."
         )
-    return output.strip()

@@ -87,17 +87,19 @@ class Service:
         name: its systemd unit, or else its program.
         is_ours: whether it is Fluent Bit with the collection's configuration.
         keeps_roots: whether its runtime reads the system's roots only once.
+        can_reload: whether its unit has a reload. It is read only for a unit that names a file with certificates.
         started_at: Unix time.
     """
 
     name: str
     is_ours: bool = False
     keeps_roots: bool = False
+    can_reload: bool = True
     started_at: float = 0.0
 
     @property
     def is_unit(self) -> bool:
-        """Whether systemd can reload it."""
+        """Whether systemd runs it."""
         return self.name.endswith(".service")
 
 

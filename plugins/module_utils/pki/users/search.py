@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from typing import Optional
 
 from ...proc.procfs import Proc
+from ..store_files import Run
 from ..system_store import SystemStore
 from . import files, listeners
 from .found import File, Found, to_der
@@ -47,7 +48,7 @@ class Request:
     left_out: Sequence[str]
 
 
-def search(request: Request, store: Optional[SystemStore], proc: Proc) -> Found:
+def search(request: Request, store: Optional[SystemStore], proc: Proc, run: Run) -> Found:
     """Return the files, the listeners and the services of this host."""
     found = Found(real_paths={path: os.path.realpath(path) for path in request.paths})
     named = set(found.real_paths.values())
@@ -70,6 +71,9 @@ def search(request: Request, store: Optional[SystemStore], proc: Proc) -> Found:
         found.files.append(file)
     found.files = _select(found.files, [base64.b64decode(subject) for subject in request.subjects], found.gaps)
     found.services = [one.service for one in running]
+    readers = {name for file in found.files for name in file.services}
+    for service in (service for service in found.services if service.is_unit and service.name in readers):
+        service.can_reload = run(["systemctl", "show", "--property=CanReload", "--value", service.name])[1] == "yes\n"
     service_by_pid = {pid: one.service.name for one in running for pid in one.pids}
     services = {port: service_by_pid.get(port.pid, "") for port in ports}
     certificates = {name: _list_certificates(found.files, name) for name in set(services.values())}

@@ -23,6 +23,7 @@ MAX_FILES = 500
 """The configuration files of one service that are read."""
 
 _MAX_COMMANDS, _MAX_CONFIG_BYTES = 10, 256 * 1024
+_LASTING_SECONDS = 10
 _WORD = re.compile(r"[\w@%+~./*-]+")
 _COMMENT = re.compile(r"(?m)^\s*(?:#|;|//).*")
 _PEM_SUFFIXES = (".pem", ".crt", ".cer", ".crl", ".cert", ".der", ".jks", ".p12", ".pfx")
@@ -72,7 +73,9 @@ def _inspect(proc: Proc, running: Running) -> None:
         return
     arguments: set[str] = set()
     environment: set[str] = set()
-    for pid in running.pids[:_MAX_COMMANDS]:
+    # A command that the service runs for a moment reads its files each time.
+    lasting = [pid for pid in running.pids[1:_MAX_COMMANDS] if proc.read_age(pid) > _LASTING_SECONDS]
+    for pid in (first, *lasting):
         with suppress(OSError):
             directory = proc.read_link(f"{pid}/cwd")
             arguments.update(_find_paths(os.fsdecode(proc.read_command(pid)), [directory], _CONFIG_SUFFIXES))
