@@ -39,6 +39,7 @@ class Agents:
     def __init__(self, site, operator):
         self._site = site
         self._operator = operator
+        self._kit_password = secrets.token_hex(16)
 
     def install(self):
         self._protect_vault()
@@ -54,7 +55,7 @@ class Agents:
 
     def _protect_vault(self):
         self._site.shell("bao", f"tar -C / -xf /srv/venv.tar; mkdir -p {_STORE}")
-        variables = {"vault_store": _STORE, "vault_kit_password": secrets.token_hex(16), "vault_snapshot_heartbeat": {}}
+        variables = {"vault_store": _STORE, "vault_kit_password": self._kit_password, "vault_snapshot_heartbeat": {}}
         self._run("protect_vault", **variables)
 
     def _deploy_log_pipeline(self):
@@ -94,7 +95,9 @@ class Agents:
         return set(self._site.hosts.run("bao", "find", _STORE, "-name", "*.snap", "-size", "+0").split())
 
     def _check_kit(self):
-        return verify_server(self._site.address("bao"), PORT, self._operator.home / "vault-kit/vault-ca.pem")
+        problem = verify_server(self._site.address("bao"), PORT, self._operator.home / "vault-kit/vault-ca.pem")
+        listed = self._operator.list_from_kit(self._kit_password)
+        return problem or (listed.output if listed.rc else "")
 
     def _check_log_line(self):
         line = f"order-{secrets.token_hex(8)}"

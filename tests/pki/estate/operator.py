@@ -13,6 +13,7 @@ from pathlib import Path
 import yaml
 from lab.binaries import OPENBAO, binary
 from lab.hosts import wheels
+from lab.operator_shell import type_command
 from lab.playbook import ROOT, Playbook
 
 from .authority import NEW_ROOT, OLD_ROOT
@@ -65,6 +66,13 @@ class Operator:
             callback = "default"
             variables |= self._list_released_variables()
         return self.run(playbook, "-e", f"@{self._settings_file}", callback=callback, **variables)
+
+    def list_from_kit(self, password):
+        """List the users of the root inside the kit, with no VAULT_ variable in the environment."""
+        environment = {"PATH": self._environment["PATH"], "HOME": str(self.home), "LANG": "C.UTF-8"}
+        command = "ansible-playbook -i inventory.yml -i ../inventory.yml custodes.security_dr.rotate_root_ca --check"
+        answers = {"(?i)password": password, "Enter a token": self._site.authority.token}
+        return type_command(command, self.home / "vault-kit", environment, answers)
 
     def paste(self, output):
         """Copy the printed settings into the variables file. Return the lines that it did not have."""

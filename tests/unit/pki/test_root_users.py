@@ -122,10 +122,10 @@ def test_the_readers_of_the_system_roots_are_reloaded(settings, reloaded):
 def test_a_service_without_a_reload_is_restarted_only_with_its_setting_which_omits_vault(start):
     units = ["poll.service", "vault.service"]
     found = host(file("/a.pem", OLD, services=units), services=[Service(unit, can_reload=False) for unit in units])
-    stopped = start(found, files=["/a.pem"])
+    stopped = start(found)
     with pytest.raises(CaError):
         planning.plan(stopped)
-    run = start(found, files=["/a.pem"], **stopped.terminal.read_settings())
+    run = start(found, **stopped.terminal.read_settings())
     planning.plan(run)
     request = CaFiles(run.rotation, found).build_request(removes_old=False)
     assert (list(request["files_by_unit"]), request["restarted"]) == (["poll.service"], ["poll.service"])

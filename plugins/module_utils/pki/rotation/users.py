@@ -121,7 +121,9 @@ def _describe_ca_file(rotation: Rotation, files: CaFiles, file: File, host: Host
 
 def _iter_services(files: CaFiles, host: Host) -> Iterator[User]:
     for service in host.found.services:
-        if service.is_ours or not service.is_unit or not files.list_changing(service):
+        # The decision about an open file must not bring up a further question.
+        will_change = any(service.name in file.services for file in files.select(Keeper.NOBODY))
+        if service.is_ours or not service.is_unit or not (will_change or files.list_changing(service)):
             continue
         user = User(Kind.SERVICE, host.name, service.name, Handling.OPEN, "cannot reload its CA files")
         if files.is_restarted(service):
