@@ -9,9 +9,9 @@ from functools import partial
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.endpoints import Endpoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.answers import (
-    ALERT,
     CLOSED,
     NOT_HTTP,
+    REFUSAL,
     Answers,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.client_cas import Naming, judge_names
@@ -44,6 +44,12 @@ INTERMEDIATE = make_cert("intermediate", OLD, ca=True)
 CHAIN = (make_cert("server", INTERMEDIATE), INTERMEDIATE)
 PROTOCOLS = pytest.mark.parametrize("protocol", [SSL.TLS1_2_VERSION, SSL.TLS1_3_VERSION])
 OK, BAD, DENIED = "HTTP 200", "HTTP 400", "HTTP 403"
+
+
+@pytest.fixture(autouse=True)
+def no_wait_for_a_refusal(monkeypatch):
+    """The lab's server never resets a connection, so its alert arrives after the request too."""
+    monkeypatch.setattr(f"{Answers.__module__}.REFUSAL_SECONDS", 0)
 
 
 def start_server(directory, client_cas, protocol=None):
@@ -122,15 +128,15 @@ def test_the_answers_decide(tmp_path, protocol, client_cas, new, verdict):
     [
         ((OK, BAD, BAD), Naming.NEW, Verdict.REJECTS),
         ((OK, DENIED, BAD), Naming.NEW, Verdict.REJECTS),
-        ((NOT_HTTP, ALERT, ALERT), Naming.NEW, Verdict.REJECTS),
+        ((NOT_HTTP, REFUSAL, REFUSAL), Naming.NEW, Verdict.REJECTS),
         ((DENIED, DENIED, BAD), Naming.NEW, Verdict.PROVEN),
-        ((NOT_HTTP, NOT_HTTP, ALERT), Naming.NEW, Verdict.NOT_PROVEN),
+        ((NOT_HTTP, NOT_HTTP, REFUSAL), Naming.NEW, Verdict.NOT_PROVEN),
         ((OK, OK, OK), Naming.UNCLEAR, Verdict.NOT_PROVEN),
         ((BAD, BAD, BAD), Naming.NEW, Verdict.NOT_PROVEN),
-        ((ALERT, CLOSED, ALERT), Naming.NEW, Verdict.NOT_PROVEN),
+        ((None, CLOSED, REFUSAL), Naming.NEW, Verdict.NOT_PROVEN),
         ((BAD, BAD, BAD), Naming.ONLY_OLD, Verdict.REJECTS),
         ((None, BAD, BAD), Naming.NEW, Verdict.REJECTS),
-        ((None, ALERT, ALERT), Naming.UNCLEAR, Verdict.REJECTS),
+        ((None, REFUSAL, REFUSAL), Naming.UNCLEAR, Verdict.REJECTS),
         ((None, OK, BAD), Naming.NEW, Verdict.NOT_PROVEN),
         ((None, BAD, BAD), Naming.OTHERS, Verdict.UNCONCERNED),
     ],

@@ -9,6 +9,7 @@ A finished handshake proves nothing: nginx answers 400 afterward, and TLS 1.3 re
 from __future__ import annotations
 
 import re
+import socket
 import time
 from contextlib import suppress
 from enum import Enum, auto
@@ -23,11 +24,13 @@ from .trial_certificates import NAME, Credential
 with suppress(ImportError):
     from OpenSSL import SSL
 
-ALERT, CLOSED, SILENCE, NOT_HTTP = "a TLS alert", "a closed connection", "silence", "another protocol than HTTP"
+REFUSAL, CLOSED, SILENCE, NOT_HTTP = "a refusal in TLS", "a closed connection", "silence", "another protocol than HTTP"
 TIMEOUT = 5.0
+REFUSAL_SECONDS = 1.0
+"""The wait for a refusal before the request. An unread request resets the connection, which can lose the alert."""
 
 _STATUS = re.compile(rb"HTTP/1\.[01] (\d{3})")
-_REFUSALS = (ALERT, "HTTP 400", "HTTP 495", "HTTP 496")
+_REFUSALS = (REFUSAL, "HTTP 400", "HTTP 495", "HTTP 496")
 
 
 class Answers(NamedTuple):
@@ -62,31 +65,41 @@ def ask(connect: Connect, endpoint: Endpoint, credential: Credential) -> str:
     host = endpoint.server_name or (f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host)
     request = f"HEAD / HTTP/1.1\r\nHost: {host}\r\nUser-Agent: {NAME}\r\nConnection: close\r\n\r\n".encode()
     with connect() as sock:
-        connection, deadline = SSL.Connection(context, sock), time.monotonic() + TIMEOUT
+        connection = SSL.Connection(context, sock)
         try:
             shake_hands(connection, sock, endpoint, TIMEOUT)
-            call_in_time(partial(connection.send, request), sock, deadline)
-            status = _STATUS.match(call_in_time(partial(connection.recv, 64), sock, deadline))
+            with suppress(TimeoutError):
+                call_in_time(partial(connection.recv, 1), sock, time.monotonic() + REFUSAL_SECONDS)
+                return NOT_HTTP
         except TimeoutError:
             return SILENCE
-        except (SSL.Error, OSError) as error:
-            return ALERT if "alert" in str(error).lower() else CLOSED
+        except (SSL.Error, OSError):
+            return REFUSAL
+        return _request(connection, sock, request)
+
+
+def _request(connection: SSL.Connection, sock: socket.socket, request: bytes) -> str:
+    deadline = time.monotonic() + TIMEOUT
+    try:
+        # A server that has closed the connection meanwhile may have sent an alert.
+        with suppress(SSL.SysCallError):
+            call_in_time(partial(connection.send, request), sock, deadline)
+        status = _STATUS.match(call_in_time(partial(connection.recv, 64), sock, deadline))
+    except TimeoutError:
+        return SILENCE
+    except (SSL.Error, OSError) as error:
+        return REFUSAL if "alert" in str(error).lower() else CLOSED
     return f"HTTP {status[1].decode()}" if status else NOT_HTTP
 
 
 def compare(answers: Answers) -> Comparison:
     """Return what the answers show. Only an answer in HTTP that a stranger does not get counts as an acceptance."""
-    old, new, stranger = (_merge_refusals(answer, answers) for answer in answers)
+    old, new, stranger = answers
     is_accepted = new.startswith("HTTP") and new != stranger
-    if is_accepted and answers.old is None:
+    if is_accepted and old is None:
         return Comparison.UNCOMPARED
     if is_accepted and old in (new, stranger):
         return Comparison.SAME if old == new else Comparison.ONLY_NEW
-    if answers.old is not None and old not in (new, stranger):
+    if old is not None and old not in (new, stranger):
         return Comparison.DIFFERS
     return Comparison.REFUSES_ALL if new == stranger and new in _REFUSALS else Comparison.INCONCLUSIVE
-
-
-def _merge_refusals(answer: str | None, answers: Answers) -> str:
-    """A reset of the connection can overtake the alert, so the two mean the same for a server that sends alerts."""
-    return ALERT if answer == CLOSED and ALERT in answers else answer or ""

@@ -77,7 +77,7 @@ def _iter_valid(vault: VaultCas, cas: Sequence[Ca]) -> Iterator[str]:
     for mount in dict.fromkeys(ca.mount for ca in cas):
         try:
             serials = list(Survey(vault.everywhere, MAX_SECONDS).keys(f"{mount}/certs"))
-            with activity.waiting(f"the {len(serials)} certificates of {mount}"):
+            with activity.waiting(f"for the {len(serials)} certificates of {mount}"):
                 for count, serial in enumerate(serials):
                     if time.monotonic() > deadline:
                         vault.gaps.append(f"Only {count} of the {len(serials)} certificates of {mount} were read.")

@@ -65,7 +65,7 @@ def require_listed(rotation: Rotation) -> Scan:
         return []
     deadline = time.monotonic() + rotation.settings.wait
     scan = scan_listed(rotation, bundle_new(rotation))
-    with activity.waiting("the listed endpoints to serve their new certificates"):
+    with activity.waiting("for the listed endpoints to serve their new certificates"):
         while _list_problems(scan) and time.monotonic() < deadline:
             time.sleep(POLL_SECONDS)
             scan = scan_listed(rotation, bundle_new(rotation))

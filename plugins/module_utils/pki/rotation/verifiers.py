@@ -98,7 +98,7 @@ class Proof:
         deadline, issued_at, pairs = self.clock() + wait, None, Pairs([])
         findings: dict[str, Finding] = {}
         pending = list(servers)
-        with ThreadPoolExecutor(_PARALLEL) as pool, activity.waiting("the servers that verify clients"):
+        with ThreadPoolExecutor(_PARALLEL) as pool, activity.waiting("for the servers that verify clients"):
             while pending:
                 namings = list(pool.map(self._read_names, pending))
                 is_outdated = issued_at is None or self.clock() - issued_at > _CERTIFICATE_SECONDS
