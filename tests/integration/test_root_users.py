@@ -178,6 +178,12 @@ def test_a_role_that_still_signs_with_the_old_root_stops_the_reissue(ca, tmp_pat
         signing.check_signing(run)
 
 
+def test_the_retirement_of_an_earlier_rotation_does_not_hide_the_root_that_signs(ca, tmp_path):
+    ca.write("pki_root/root/rotate/internal", issuer_name="root-0", common_name="root-0", key_type="ec", ttl="1h")
+    with pytest.raises(CaError, match="signs with root-1"):
+        ca.open(tmp_path, retire="root-0")
+
+
 @pytest.mark.parametrize(
     "settings", [{"old": "root-1", "retire": "other"}, {"old": "root-2"}, {"old": "missing", "mount": "pki_root"}]
 )

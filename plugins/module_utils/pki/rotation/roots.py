@@ -94,6 +94,11 @@ def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
     if old["error"]:
         raise CaError(f"Cannot read the old root {rotation.old_name}: {old['error']} Nothing was changed.")
     rotation.old_roots, rotation.is_old_retired = split_pems(old["certificate"]), old["state"] == "retired"
+    if active and not rotation.is_listed_call and _is_third_root(rotation, active["certificate"] or ""):
+        raise CaError(
+            f"{settings.mount} signs with {active['name'] or active['id']}, which is neither the old root "
+            f"{rotation.old_name} nor the new one. Nothing was changed. Correct ca_rotation_old and ca_rotation_retire."
+        )
     if rotation.is_old_retired and not settings.retire:
         raise CaError(
             f"{rotation.old_name} is already retired. Nothing was changed. To remove it from the trust stores of the "
@@ -104,6 +109,11 @@ def read_from_vault(rotation: Rotation, vault: VaultCas) -> None:
 def _signs(root: str, active: dict[str, str] | None) -> bool:
     """A mount may have the root and its intermediate, which is then the default."""
     return bool(active and find_below([root], split_pems(active["certificate"] or ""))) or not is_root(root)
+
+
+def _is_third_root(rotation: Rotation, certificate: str) -> bool:
+    """Its users would not be searched, for example because ca_rotation_retire is left from an earlier rotation."""
+    return is_root(certificate) and {*rotation.old_roots, rotation.new_root}.isdisjoint(split_pems(certificate))
 
 
 def _choose_mount(vault: VaultCas, mount: str) -> str:
