@@ -145,13 +145,13 @@ class RotationInput:
         """Return the connection to Vault: that of the variables, or else of the kit, or else of the environment."""
         controller = self._variables["hostvars"]["localhost"]
 
-        def find(name: str) -> Any:
-            own = read_task_variables(self._templar, self._variables, [name])
-            return read_set(controller, [name]).get(name) or own.get(name)
+        def read_own(name: str) -> Any:
+            return read_task_variables(self._templar, self._variables, [name]).get(name)
 
-        options = find("ca_rotation_vault")
-        if not options and "vault_kit_url" in controller:
-            options = find("vault_secrets_vault")
+        options = read_set(controller, ["ca_rotation_vault"]).get("ca_rotation_vault") or read_own("ca_rotation_vault")
+        if not options and "vault_kit_url" in self._variables:
+            # The kit's value refers to hostvars, which only the variables of a task have.
+            options = read_own("vault_secrets_vault")
         typed = (controller.get("__vault_token") or {}).get("user_input")
         return complete(auth.with_token(operator_path(self._variables, options or {}), typed), "ca_rotation_vault")
 
