@@ -28,7 +28,7 @@ BLOCK = re.compile(r"-----BEGIN (CERTIFICATE|TRUSTED CERTIFICATE|X509 CRL)-----(
 
 _CODE = (".py", ".pyc", ".pyi", ".so", ".a", ".h", ".js", ".map", ".ts", ".class", ".jar", ".gz", ".png", ".html")
 _HASH_LINK = re.compile(r"[0-9a-f]{8}\.r?[0-9]+")
-_KERNEL_FILES = ("/proc/", "/sys/", "/dev/")
+_KERNEL_FILES = ("/proc/", "/sys/")
 _JAVA_KEYSTORES = (b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce")
 _KEYSTORE_ENTRY = re.compile(rb"\x00\x05X\.509(....)", re.DOTALL)
 _DER_CERTIFICATE = re.compile(rb"\x30\x82..\x30(?:\x81.|\x82..)\xa0\x03\x02\x01", re.DOTALL)
