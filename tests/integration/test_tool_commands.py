@@ -6,30 +6,24 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import shutil
-import subprocess
-import sys
-from contextlib import closing
-from pathlib import Path
 
 import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import AUTH_MOUNT, SNAPSHOT
 from cryptography import x509
+from integration.manual_shell import AWS_CLI, Shell
 from integration.run_ansible import task
-from lab.binaries import Packaged, binary
+from lab.binaries import binary
 from lab.documented import ROOT, commands, pages
 from lab.drill_records import sample_records
 from lab.processes import wait_for
 from lab.seed import enable_database, seed
-from lab.terminal import Terminal
 from lab.vault import audit_stanza
 from tools import dist, docs
 from tools.artefact import DEFINITION
 
-AWS_CLI = Packaged("awscli", "the AWS CLI", "awscli", "awscli/__main__.py", "20 MB")
 MANUAL = [command.text for page in pages() for command in commands(page.read_text())]
 DIAGNOSIS = {
     command.text
@@ -47,34 +41,6 @@ def find(start):
         return start
     [text] = {text for text in MANUAL if text.startswith(start)}
     return text
-
-
-class Shell:
-    """An operator's shell on a terminal. It inherits no credentials and no settings."""
-
-    def __init__(self, home):
-        self.home = home
-        (home / "bin").mkdir()
-        self.env = {"HOME": str(home), "LC_ALL": "C.UTF-8", "PYTHONPATH": os.environ["PYTHONPATH"]}
-        self.env["PATH"] = f"{home}/bin:{Path(sys.executable).parent}:{os.defpath}"
-
-    def connect(self, cluster):
-        (self.home / "bin" / "vault").symlink_to(cluster.server.path)
-        self.env |= {"VAULT_ADDR": cluster.leader().address, "VAULT_CACERT": str(cluster.ca_file)}
-        self.env["VAULT_TOKEN"] = cluster.root_token
-
-    def run(self, text, placeholders=None, *, typed=""):
-        """Run a command line, which must succeed, and return its output."""
-        for placeholder, value in (placeholders or {}).items():
-            assert placeholder in text
-            text = text.replace(placeholder, value)
-        with closing(Terminal()) as terminal:
-            terminal.type(f"{typed}\n")
-            command = terminal.attach(["bash", "-o", "pipefail", "-ec", text])
-            options = {"cwd": self.home, "env": self.env, "start_new_session": True, "timeout": 300}
-            result = subprocess.run(command, capture_output=True, text=True, check=False, **options)
-        assert result.returncode == 0, f"{text}\n{result.stdout}{result.stderr}"
-        return result.stdout
 
 
 @pytest.fixture
