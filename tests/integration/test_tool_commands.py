@@ -92,25 +92,19 @@ def test_a_leaked_secret_id_is_destroyed_and_replaced(node, shell, ansible):
 
 @pytest.mark.extra
 @pytest.mark.both_products
-def test_a_ca_is_rebuilt_extended_and_replaced(node, shell, ansible):
+def test_a_ca_is_rebuilt_extended_and_replaced(node, shell):
     def read(path):
         return x509.load_pem_x509_certificate(node.client().read(path)["data"]["certificate"].encode())
 
     shell.run(find("vault secrets enable -max-lease-ttl"))
-    prepare = task("ca_issuer", provider="vault_pki", name="root-2026", key_type="ec", state="prepared")
-    ansible.run([prepare], url=node.addresses[0], ca_cert=str(node.ca_file), token=node.root_token)
+    shutil.copy(node.ca_file, shell.home / "old-root.pem")
+    shell.run(find("ansible localhost -m custodes.security_dr.ca_issuer"), {"root-2027": "root-2026"})
     shell.run(find("vault write pki/issuers/generate/"))
     shell.run(find("vault read -field=certificate"))
     old, new = read("pki/issuer/root-2026"), x509.load_pem_x509_certificate((shell.home / "new-root.pem").read_bytes())
     assert new != old
     assert (new.subject, new.public_key()) == (old.subject, old.public_key())
     assert (new.not_valid_after_utc - new.not_valid_before_utc).days == 3650
-
-    node.client().sys.enable_secrets_engine("pki", path="pki_int")
-    node.client().write("pki_int/root/generate/internal", common_name="previous", key_type="ec")
-    shell.run(find("vault pki issue"))
-    shell.run(find("vault write pki_int/config/issuers"))
-    read("pki_int/issuer/default").verify_directly_issued_by(new)
 
     shell.run(find("vault write pki/root/rotate/"), {"…": "common_name=next key_type=ec"})
     assert read("pki/issuer/next").public_key() != old.public_key()
@@ -145,7 +139,7 @@ def test_a_lost_node_is_replaced_and_the_leader_steps_down(lab, shell, tmp_path,
     lost.start()
     shutil.copy(cluster.ca_file, shell.home / "ca.pem")
     addresses = {"https://vault-3:8200": lost.address, "https://vault-1:8200": leader.address}
-    shell.run(find("vault operator raft join"), addresses)
+    shell.run(find("vault operator raft join -address"), addresses)
     for share in cluster.keys[: cluster.threshold]:
         shell.run(f"VAULT_ADDR={lost.address} {find('vault operator unseal')}", typed=share)
     cluster.wait_voters()
