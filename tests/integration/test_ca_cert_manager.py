@@ -232,7 +232,7 @@ def test_module_fails_with_all_problems_and_refuses_a_bundle(ansible: Ansible) -
 
 
 def test_scan_before_the_removal_of_the_old_root_verifies_the_certificates() -> None:
-    tasks = yaml.safe_load((ROOT / "roles/ca_rotation/tasks/scan_endpoints.yml").read_text())
+    tasks = yaml.safe_load((ROOT / "roles/ca_rotation/tasks/verify_pods.yml").read_text())
     assert [task[name]["renew"] for task in tasks for name in task if name.endswith(MODULE)] == [False]
 
 

@@ -236,7 +236,7 @@ def test_random_manifests_raise_only_documented_errors(changed: dict[str, Any]) 
         record = build_record(journal, RunResult(RECOVERED, 900), HALF_PAST_FIVE)
         write_json(Path(directory, "record.json"), record)
         assert markdown(record).encode()
-        assert html(record, directory).encode()
+        assert html(record).encode()
 
 
 def test_unknown_product_is_ignored() -> None:
