@@ -13,6 +13,11 @@ RESTORED_ON, ISOLATED_NODE = "restored_on", "isolated_node"
 """A measurement of the Vault part, and its value if the drill has no DR cluster."""
 DELIVERY, DELIVERED, ACCEPTED = "delivery", "delivered", "accepted"
 """A measurement of a part that sends an alert, and its values. ACCEPTED means that the receiver was not queried."""
+SUBJECTS, COVERED, FOUND = "subjects", "covered", "found"
+"""Measurements of a part's reach: a plural noun such as "hosts", how many of them the part covers, and how many the
+search of the hosts found. FOUND is absent if nothing was searched."""
+SURVEY, SURVEY_VERSION = "survey", "1"
+"""The entry in ``versions`` of a run that has searched the hosts."""
 
 
 class Objective(TypedDict):
