@@ -5,8 +5,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from typing import Any
 
+from ansible.template import Templar
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import explain, read_regular
@@ -21,6 +23,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
     parse_selection,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import pin_context
+
+Execute = Callable[[str, dict[str, Any]], Mapping[str, Any]]
+"""Runs a module with these options on the host of the task, and returns its result."""
 
 
 def select_cluster(value: object) -> dict[str, Any]:
@@ -48,3 +53,13 @@ def read_certificates(path: str, variable: str) -> str:
     if not certificates:
         raise ConfigError(f"{variable} {path} has no certificate.")
     return certificates
+
+
+def choose_forecast_host(templar: Templar, task_vars: Mapping[str, Any]) -> str:
+    """Return the host that reads the forecast, or "" if the inventory has no monitoring. Raises CustodesError."""
+    raise NotImplementedError
+
+
+def read_forecast(execute: Execute, templar: Templar, task_vars: Mapping[str, Any], predicts: bool) -> dict[str, Any]:
+    """Return the facts that a drill needs about the monitoring. Raises CustodesError."""
+    raise NotImplementedError
