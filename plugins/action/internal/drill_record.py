@@ -10,12 +10,14 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import WHOLE_DAYS
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, earlier
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.coverage import group_by_quarter
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.coverage import History
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.findings import Assignment
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, render_metrics
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import earlier_drill
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
@@ -50,6 +52,8 @@ SPEC: dict[str, dict[str, Any]] = {
     "abort_reason": {"type": "str", **deprecated_aliases("problem")},
     "known_sha256": {"type": "str", **deprecated_aliases("head")},
     "metrics_file": {"type": "path"},
+    "finding_owner": {"type": "str"},
+    "finding_days": {"type": WHOLE_DAYS},
     **earlier_drill.SPEC,
 }
 REQUIRED_IF = [
@@ -84,7 +88,8 @@ class ActionModule(Action):
         if state in ("started", "begun"):
             details = {**options["drill"], "versions": {"collection": VERSION, **options["drill"]["versions"]}}
             return drill.start(details, options["closed_findings"], now)
-        result = drill.finish(options["abort_reason"] if state == "aborted" else None, now)
+        abort_reason = options["abort_reason"] if state == "aborted" else None
+        result = drill.finish(abort_reason, now, Assignment(options["finding_owner"], options["finding_days"]))
         if options["metrics_file"] and not self._task.check_mode:
             try:
                 textfile.write(options["metrics_file"], render_metrics(chain.read_records(directory)))
@@ -103,7 +108,8 @@ def _verify(directory: Path, known_sha256: str | None, now: datetime) -> dict[st
         raise DrillError(f"The records in {directory} were tampered with: {' '.join(problems)}")
     not_checked = chain.list_unchecked(records, known_sha256)
     try:
-        quarters = group_by_quarter([earlier.upgrade_record(record) for _name, record in records], now.isoformat())
+        history = History([earlier.upgrade_record(record) for _name, record in records])
+        quarters = history.list_quarters(now.isoformat())
         coverage = [escape_line(f"{quarter.title}: {quarter.describe()}") for quarter in quarters]
     except (LookupError, TypeError, ValueError, AttributeError):
         # The signatures of a forged record must still be checked.

@@ -5,11 +5,19 @@
 
 from __future__ import annotations
 
+import re
+
 from ..base.text import escape_line
+from .coverage import format_title
 from .data_loss import judge_loss
+from .fields import Part
 from .part import NOT_ROLLED_BACK, WOULD_ABORT
 from .record import FAILED, PASSED
 from .settings import Json, Settings
+
+MAX_FAILED_LINES = 10
+_FAILED_SUBJECT = f"{FAILED}: "
+"""The beginning of a line of evidence about a host, an endpoint or another subject that has failed."""
 
 
 def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
@@ -26,10 +34,12 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
     record, file = outcome["record"]["record"], outcome["record"]["record_file"]
     passed = record["verdict"] == PASSED
     note = [] if settings.mode == "drill" else ["This rehearsal has checked only the prerequisites of each part."]
-    summary = [*note, *(f"{part['verdict']}: {part['title']}" for part in record["parts"])]
+    summary = [*note]
+    for part in record["parts"]:
+        summary += _summarize_part(part)
     if loss := judge_loss(record):
         summary.append(f"{loss.verdict}: Lose at most {loss.objective:g} s of data (vault_rpo)")
-    summary += [f"not drilled: {part} needs {', '.join(names)}" for part, names in settings.not_drilled.items()]
+    summary += [_describe_not_drilled(name, needs) for name, needs in settings.not_drilled.items()]
     summary += _warn_of_aborts(record)
     if outcome["report"].get("changed"):
         summary.append(f"Report: {settings.records}/report.html")
@@ -49,6 +59,25 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
     return {"summary": summary, "ping": ping, "passed": passed, "failure": failure}
 
 
+def _summarize_part(part: Part) -> list[str]:
+    failures = _list_failed_subjects(part)
+    lines = [f"{part['verdict']}: {format_title(part)}"]
+    lines += [f"  {escape_line(line)}" for line in failures[:MAX_FAILED_LINES]]
+    if len(failures) > MAX_FAILED_LINES:
+        lines.append(f"  and {len(failures) - MAX_FAILED_LINES} more in the record")
+    return lines
+
+
+def _list_failed_subjects(part: Part) -> list[str]:
+    return [line for line in part.get("evidence", ()) if line.startswith(_FAILED_SUBJECT)]
+
+
+def _describe_not_drilled(name: str, needs: list[str]) -> str:
+    if not needs:
+        return f"not found: {name}"
+    return f"not drilled: {name} needs {', '.join(needs)}"
+
+
 def _warn_of_aborts(record: Json) -> list[str]:
     deviations = dict.fromkeys(text for part in record["parts"] for text in part.get("deviations", ()))
     reasons = [escape_line(text) for text in deviations if text.startswith(WOULD_ABORT)]
@@ -66,13 +95,29 @@ def _report_rollback(record: Json) -> str:
 
 def _explain(record: Json, summaries: Json, file: str) -> str:
     """The open findings cannot explain this run, because they include those of earlier runs."""
-    failed = [part["name"] for part in record["parts"] if part["verdict"] == FAILED]
-    causes = [_end_sentence(summaries[name]) for name in failed]
-    reason = [f"Reason: {_end_sentence(record['abort_reason'])}"] if record["abort_reason"] else []
+    failed = [part for part in record["parts"] if part["verdict"] == FAILED]
+    causes = [_omit_failed_subjects(summaries[part["name"]], [part]) for part in failed]
+    if any(map(_list_failed_subjects, failed)):
+        causes.append("The summary above has the details.")
+    reason = [f"Reason: {_omit_failed_subjects(record['abort_reason'], failed)}"] if record["abort_reason"] else []
     first = f"The {record['mode']} {'was aborted' if reason else 'completed'} and has not passed."
     if rollback := _report_rollback(record):
         first, reason = rollback + first, []
     return " ".join([first, *causes, *reason, f"The record is {file}."])
+
+
+def _omit_failed_subjects(text: str, parts: list[Part]) -> str:
+    """Return a sentence without the lines that the summary shows. Every other error in the text remains."""
+    lines = [line for part in parts for line in _list_failed_subjects(part)]
+    # A shorter line can be the end of a longer one.
+    for line in sorted(lines, key=len, reverse=True):
+        failure = line.removeprefix(_FAILED_SUBJECT).rstrip(".")
+        is_only_a_name = " " not in failure
+        if is_only_a_name:
+            continue
+        for spelling in (failure, escape_line(failure)):
+            text = re.sub(rf" (?:(?<=[.:;] ){_FAILED_SUBJECT})?{re.escape(spelling)}[.;]?(?= |$)", "", text)
+    return _end_sentence(text.removesuffix(":"))
 
 
 def _end_sentence(text: str) -> str:

@@ -18,6 +18,10 @@ SUBJECTS, COVERED, FOUND = "subjects", "covered", "found"
 search of the hosts found. FOUND is absent if nothing was searched."""
 SURVEY, SURVEY_VERSION = "survey", "1"
 """The entry in ``versions`` of a run that has searched the hosts."""
+SKIP_NOTE = "Skipped: "
+"""The beginning of the deviation that has the reason of a skipped part."""
+KILLED = "The drill was killed, or its controller was lost."
+"""The abort reason of a record that the next drill has written."""
 
 
 class Objective(TypedDict):

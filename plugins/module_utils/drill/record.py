@@ -12,7 +12,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime, timedelta, timezone
+from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Final, Optional
 
@@ -27,9 +27,10 @@ from ..base.renamed import DRILL_PARTS
 from ..base.times import format_exact_time, to_unix_time
 from ..base.untrusted import MAX_BYTES
 from . import chain, earlier
-from .coverage import PART_LABELS, find_last_quarter
+from .coverage import PART_LABELS, History
 from .data_loss import MISSED, judge_loss
-from .fields import Backups, DrillRecord, Finding, Objective, Part
+from .fields import KILLED, SKIP_NOTE, Backups, DrillRecord, Objective, Part
+from .findings import Assignment, add_finding, add_prevented_parts, carry_over_findings
 from .versions import SCHEMA_VERSION, check_version
 
 JOURNAL = "open.json"
@@ -39,13 +40,8 @@ PENDING_RESULT_KEY: Final = "pending_result"
 LOCK = "drill"
 
 PASSED, FAILED, SKIPPED, ABORTED = "passed", "failed", "skipped", "aborted"
-DEFAULT_DUE_DAYS = 30
-"""Default number of days until a finding is due."""
 METRIC_RETENTION_DAYS = 200
 """The metric of a drill part is dropped if no drill or rehearsal has included that part for this many days."""
-
-# Text that differs in each drill: log markers, recovery directories and recovery records.
-_VARIABLE_TEXT = re.compile(r"\bmarker-[0-9a-f-]{8,}|\brecovery-\d{8}T[\w.-]+")
 
 Json = dict[str, Any]
 
@@ -67,7 +63,7 @@ class Drill:
 
         Args:
             details: mode, scope, operator, reason, versions, environment, window, approver, participants, and
-                not_drilled, which has the missing variables of each part that is not configured.
+                not_drilled, which lists the needs of each other part. The list is empty if no host has that system.
             closed: findings to close, each with id, by and text.
 
         Returns:
@@ -87,8 +83,8 @@ class Drill:
                 # The drill was killed after it wrote the record. This run cannot vouch for that record.
                 remove_file(self.directory / JOURNAL)
             elif killed_drill is not None:
-                reason = "The drill was killed, or its controller was lost."
-                killed_sha256 = self._write_record(killed_drill, ABORTED, reason, now)["sha256"]
+                add_prevented_parts(killed_drill, KILLED, Assignment(), now)
+                killed_sha256 = self._write_record(killed_drill, ABORTED, KILLED, now)["sha256"]
                 killed_record = self._record_file(killed_drill).name
         records = chain.read_records(self.directory)
         problems = chain.find_problems(records)
@@ -97,7 +93,7 @@ class Drill:
                 f"Cannot start a drill: the records in {self.directory} were tampered with. {' '.join(problems)} "
                 "Keep the directory as evidence, find the cause, and use an empty directory for new drills."
             )
-        findings = _carry_over_findings(
+        findings = carry_over_findings(
             [(name, earlier.upgrade_record(record)) for name, record in records], closed, now
         )
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
@@ -196,25 +192,27 @@ class Drill:
         failure = _get_failure_reason(part, result, drill["mode"])
         part["verdict"] = SKIPPED if result.get("skip_reason") else FAILED if failure else PASSED
         if result.get("skip_reason"):
-            part["deviations"].append(f"Skipped: {result['skip_reason']}")
-        owner, days = result.get("owner") or drill["operator"], result.get("due_days") or DEFAULT_DUE_DAYS
+            part["deviations"].append(f"{SKIP_NOTE}{result['skip_reason']}")
+        assignment = Assignment(result.get("owner"), result.get("due_days"))
         for text in [failure, _describe_missed_rpo(drill) if name == "vault" else "", *(result.get("findings") or [])]:
             if text:
-                _add_finding(drill, name, text, owner, (now + timedelta(days=days)).date().isoformat())
+                add_finding(drill, name, text, assignment, now)
         self._save_journal(drill)
         return {"changed": True, "drill": drill, "part": part}
 
-    def finish(self, abort_reason: Optional[str], now: datetime) -> Json:
+    def finish(self, abort_reason: Optional[str], now: datetime, assignment: Optional[Assignment] = None) -> Json:
         """Write the record and release the lock.
 
         Args:
             abort_reason: None if the drill completed.
+            assignment: for the findings about parts that could not run.
 
         Raises FileError, DrillError.
         """
         drill = self._current_drill()
         record: Mapping[str, object] = drill
         if not self.check_mode:
+            add_prevented_parts(drill, abort_reason, assignment or Assignment(), now)
             record = self._write_record(drill, ABORTED if abort_reason else "completed", abort_reason, now)
             playbook_lock.release(self.directory, playbook_lock.current_holder(), LOCK)
         return {"changed": True, "record": record, "record_file": str(self._record_file(drill))}
@@ -303,70 +301,6 @@ def _describe_missed_rpo(drill: DrillRecord) -> str:
     return ""
 
 
-def _add_finding(drill: DrillRecord, part: str, text: str, owner: str, due: str) -> None:
-    existing = next(
-        (
-            finding
-            for finding in drill["findings"]
-            if finding["part"] == part and _is_same_finding(finding["text"], text)
-        ),
-        None,
-    )
-    if existing is not None:
-        # The problem has recurred, so reopen the finding.
-        existing.update({"status": "open", "closed": None, "text": text})
-        return
-    number = 1 + sum(finding["first_seen_in"] == drill["id"] for finding in drill["findings"])
-    drill["findings"].append(
-        {
-            "id": f"F-{drill['id']}-{number}",
-            "part": part,
-            "text": text,
-            "owner": owner,
-            "due": due,
-            "status": "open",
-            "closed": None,
-            "first_seen_in": drill["id"],
-        }
-    )
-
-
-def _is_same_finding(first: str, second: str) -> bool:
-    return _VARIABLE_TEXT.sub("#", first) == _VARIABLE_TEXT.sub("#", second)
-
-
-def _carry_over_findings(
-    records: Sequence[tuple[str, DrillRecord]], closed: Sequence[Mapping[str, Any]], now: datetime
-) -> list[Finding]:
-    """Return the open findings of the newest record. Findings listed in `closed` are marked as closed."""
-    latest_findings = records[-1][1]["findings"] if records else []
-    findings = [item.copy() for item in latest_findings if item["status"] == "open"]
-    by_id = {item["id"]: item for item in findings}
-    past_findings = [item for _name, record in records for item in record["findings"]]
-    for closure in closed:
-        finding = by_id.get(closure["id"])
-        entry = (closure["by"], closure["text"])
-        if any(
-            closure["id"] == item["id"] and item["closed"] and _get_closure_key(item["closed"]) == entry
-            for item in past_findings
-        ):
-            # An earlier drill already used this entry to close the finding, and the entry is still in the variables.
-            # Ignore the entry: if the finding was reopened since then, only a new entry may close it again.
-            continue
-        if finding is None:
-            if any(closure["id"] == item["id"] for item in past_findings):
-                continue
-            open_ids = ", ".join(by_id) or "none"
-            raise DrillError(f"Cannot close the finding {closure['id']}: it does not exist. Open findings: {open_ids}.")
-        finding["status"] = "closed"
-        finding["closed"] = {"by": closure["by"], "text": closure["text"], "at": format_exact_time(now)}
-    return findings
-
-
-def _get_closure_key(closed: Mapping[str, str]) -> tuple[str, str]:
-    return closed["by"], closed["text"]
-
-
 def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
     """Return the metrics of all drills in the Prometheus text format.
 
@@ -389,7 +323,7 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
                 last_passed[part["name"]] = max(last_passed[part["name"]], finished_at)
     last_passed.update({old: last_passed[new] for old, new in DRILL_PARTS.items() if new in last_passed})
     findings = [finding for finding in (drills[-1][1]["findings"] if drills else []) if finding["status"] == "open"]
-    not_drilled = find_last_quarter([record for _time, record in drills]).not_drilled if drills else [*PART_LABELS]
+    not_drilled = History(upgraded).find_last_quarter().not_drilled if upgraded else [*PART_LABELS]
     return textfile.render_gauges(
         "custodes_drill_",
         [

@@ -9,6 +9,7 @@ The newest drill comes first. Rehearsals measure nothing, so the report lists th
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Optional
 
@@ -20,9 +21,20 @@ from ..report.charts import Bar, duration
 from ..report.frame import Page, svg_markup
 from ..vault.catalog.tallies import merge_counts, name_quarter
 from . import earlier
-from .coverage import ALL_LABELS, PART_LABELS, Quarter, find_last_quarter, get_label, group_by_quarter, name_limit
+from .coverage import (
+    ALL_LABELS,
+    PART_LABELS,
+    History,
+    Quarter,
+    find_prevented_parts,
+    format_title,
+    get_label,
+    get_reach,
+    has_surveyed,
+    name_limit,
+)
 from .data_loss import MISSED, judge_loss
-from .fields import ACCEPTED, DELIVERY, DrillRecord, Finding, Part
+from .fields import ACCEPTED, COVERED, DELIVERY, FOUND, SUBJECTS, DrillRecord, Finding, Part
 
 TREND_TITLES = {
     "rto_seconds": "Recovery time of Vault (RTO)",
@@ -62,16 +74,18 @@ def render_html(stored: StoredRecords, problems: Sequence[str], today: str) -> s
     records = [(name, earlier.upgrade_record(record)) for name, record in stored]
     drills = [record for _name, record in records if record["mode"] == "drill"]
     drill = drills[-1] if drills else None
+    history = _make_history(records)
     return PAGE.render(
         f"Disaster recovery drills, {today}",
         count=len(records),
-        coverage=list_quarters(drills, today),
+        coverage=list_quarters([record for _name, record in records], today),
         findings=list_findings(records),
         drill=drill,
-        facts=_list_facts(drill, records) if drill else [],
+        facts=_list_facts(drill, history) if drill else [],
+        format_scope=partial(_format_scope, history=history),
         loss=judge_loss(drill) if drill else None,
-        not_drilled=_list_not_drilled(drills) if drill else [],
-        quarter=find_last_quarter(drills) if drill else None,
+        not_drilled=_list_not_drilled(history.find_last_quarter()) if drill else [],
+        quarter=history.find_last_quarter() if drill else None,
         statuses=list_statuses(records, today),
         drills=drills,
         newest=records[-1][1] if records else None,
@@ -112,16 +126,18 @@ def render_markdown(stored: StoredRecords, problems: Sequence[str], today: str) 
     """Return the report as Markdown, without the charts. Takes the same arguments as `render_html`."""
     records = [(name, earlier.upgrade_record(record)) for name, record in stored]
     drills = [record for _name, record in records if record["mode"] == "drill"]
+    history = _make_history(records)
     lines = ["# Disaster recovery drills", ""]
     lines += [f"**The records were tampered with.** {escape_markdown(problem)}" for problem in problems]
     if drills:
-        quarter = find_last_quarter(drills)
+        quarter = history.find_last_quarter()
+        coverage = list_quarters([record for _name, record in records], today)
         lines += [escape_markdown(f"{quarter.title}: {quarter.describe()}"), ""]
-        lines += [f"- {name}: {escape_markdown(text)}" for name, text in _list_facts(drills[-1], records)]
+        lines += [f"- {name}: {escape_markdown(text)}" for name, text in _list_facts(drills[-1], history)]
         lines += ["", *_render_newest_drill(drills[-1], today)]
-        lines += _render_table(f"Not drilled in {quarter.name}", _list_not_drilled(drills))
+        lines += _render_table(f"Not drilled in {quarter.name}", _list_not_drilled(quarter))
         lines += _render_table("Status by quarter", list_statuses(records, today))
-        lines += _render_table(f"Coverage by quarter, as of {today}", list_quarters(drills, today))
+        lines += _render_table(f"Coverage by quarter, as of {today}", coverage)
         lines += _render_table("All findings", list_findings(records))
     lines += [
         "## All drills and rehearsals",
@@ -135,7 +151,7 @@ def render_markdown(stored: StoredRecords, problems: Sequence[str], today: str) 
             _format_outcome(entry),
             entry["verdict"],
             _format_unpassed_parts(entry),
-            _format_scope(entry),
+            _format_scope(entry, history),
         )
         lines.append(markdown_row(_format_start_time(entry), *cells))
     if records:
@@ -143,33 +159,50 @@ def render_markdown(stored: StoredRecords, problems: Sequence[str], today: str) 
     return "\n".join(lines) + "\n"
 
 
-def list_quarters(drills: Sequence[DrillRecord], today: str) -> list[list[str]]:
+def list_quarters(records: Sequence[DrillRecord], today: str) -> list[list[str]]:
     """Return a header row, and the results of each part for each calendar quarter (UTC), newest first.
 
     The rows reach from the first drill to `today`, so a quarter without a drill is visible.
     """
+    drills = [record for record in records if record["mode"] == "drill"]
     labels = _list_labels([name for drill in drills for name in drill["scope"]])
     rows = [["Quarter", *labels.values()]]
-    for quarter in group_by_quarter(drills, today):
-        results: dict[str, list[str]] = {}
-        for drill in quarter.drills:
-            for part in drill["parts"]:
-                results.setdefault(part["name"], []).append(_format_result(part, drill))
+    for quarter in History(records).list_quarters(today):
+        results = _list_results(quarter)
         missing = ["not yet run" if quarter.name == name_quarter(today) else "NOT RUN"]
         rows.append([quarter.title, *(", then ".join(results.get(name, missing)) for name in labels)])
     return rows
 
 
+def _list_results(quarter: Quarter) -> dict[str, list[str]]:
+    results: dict[str, list[str]] = {}
+    for drill in quarter.drills:
+        for part in drill["parts"]:
+            results.setdefault(part["name"], []).append(_format_result(part, drill))
+        started = {part["name"] for part in drill["parts"]}
+        for name in find_prevented_parts(drill, drill["abort_reason"]):
+            if name not in started:
+                results.setdefault(name, []).append("NOT RUN (drill aborted)")
+    for name in quarter.absent:
+        results.setdefault(name, []).append("not found")
+    return results
+
+
 def list_statuses(records: Records, today: str) -> list[list[str]]:
     """Return a header row, and the status and the restore tests of each quarter, newest first."""
-    quarters = group_by_quarter([record for _name, record in records], today)
-    rows = [[quarter.title, quarter.describe(), _format_restore_tests(quarter, records)] for quarter in quarters]
+    history = _make_history(records)
+    quarters = history.list_quarters(today)
+    rows = [[quarter.title, quarter.describe(), _format_restore_tests(quarter, history)] for quarter in quarters]
     return [["Quarter", "Status", "Nightly restore tests"], *rows]
 
 
-def _format_restore_tests(quarter: Quarter, records: Records) -> str:
+def _make_history(records: Records) -> History:
+    return History([record for _name, record in records])
+
+
+def _format_restore_tests(quarter: Quarter, history: History) -> str:
     """A later drill or rehearsal adds the tests that ran after the quarter's own drill."""
-    own = [one for _name, one in records if "backups" in one and one.get("environment", "") == quarter.environment]
+    own = [one for one in history.list_records(quarter.environment) if "backups" in one]
     counted = [one for one in own if quarter.name in one["backups"]["restore_tests"]]
     if not counted:
         has_looked = any("backups" in one and not one["backups"]["problems"] for one in quarter.drills)
@@ -178,24 +211,31 @@ def _format_restore_tests(quarter: Quarter, records: Records) -> str:
     return f"{counts['passed']} passed, {counts['failed']} failed, as of {counted[-1]['started_at'][:10]}"
 
 
-def _list_facts(drill: DrillRecord, records: Records) -> list[tuple[str, str]]:
-    quarter = find_last_quarter([drill])
+def _list_facts(drill: DrillRecord, history: History) -> list[tuple[str, str]]:
+    quarter = history.find_quarter(drill)
     problems = drill["backups"]["problems"] if "backups" in drill else []
     return [
         ("Approver", drill.get("approver") or "not recorded"),
         ("Participants", ", ".join(drill.get("participants", ())) or "not recorded"),
-        (f"Nightly restore tests, {quarter.name}", _format_restore_tests(quarter, records)),
+        (f"Nightly restore tests, {quarter.name}", _format_restore_tests(quarter, history)),
         *(("Snapshot store", problem) for problem in problems),
     ]
 
 
-def _list_not_drilled(drills: Sequence[DrillRecord]) -> list[list[str]]:
-    quarter = find_last_quarter(drills)
-    needs = {name: variables for drill in quarter.drills for name, variables in drill.get("not_drilled", {}).items()}
+def _list_not_drilled(quarter: Quarter) -> list[list[str]]:
+    needs: dict[str, list[str]] = {}
+    # A run that has searched the hosts knows better what a part lacks than a later run that has not.
+    for record in [*quarter.drills, *filter(has_surveyed, quarter.records)]:
+        needs.update(record.get("not_drilled", {}))
     rows = [["Part", "Needs"]]
     for name in quarter.not_drilled:
-        need = ", ".join(needs.get(name, ())) or f"{name} in dr_drill_parts, and in --tags if that is used"
-        rows.append([get_label(name), "a drill that is not aborted" if name in drills[-1]["scope"] else need])
+        if name in quarter.prevented or name in quarter.drills[-1]["scope"]:
+            need = "a drill that is not aborted"
+        elif needs.get(name):
+            need = ", ".join(needs[name])
+        else:
+            need = f"{name} in dr_drill_parts, and in --tags if that is used"
+        rows.append([get_label(name), need])
     return rows
 
 
@@ -241,9 +281,12 @@ def _render_table(title: str, rows: list[list[str]]) -> list[str]:
     return [f"## {title}", "", *([header, "| --- " * len(rows[0]) + "|", *body] if body else ["None."]), ""]
 
 
-def _format_scope(record: DrillRecord) -> str:
+def _format_scope(record: DrillRecord, history: History) -> str:
     environment = f" in {record['environment']}" if record.get("environment") else ""
-    return f"{len(record['scope'])} of {len(_list_labels(record['scope']))} parts{environment}"
+    scope = record["scope"]
+    absent = history.find_quarter(record).absent
+    possible = [name for name in _list_labels(scope) if name in scope or name not in absent]
+    return f"{len(scope)} of {len(possible)} parts{environment}"
 
 
 def _render_newest_drill(drill: DrillRecord, today: str) -> list[str]:
@@ -258,7 +301,7 @@ def _render_newest_drill(drill: DrillRecord, today: str) -> list[str]:
     for part in drill["parts"]:
         unit = part["objective"]["unit"]
         measured, maximum = _format_value(part["measured"], unit), _format_value(part["objective"]["maximum"], unit)
-        lines.append(markdown_row(part["title"], measured, maximum, _format_verdict(part)))
+        lines.append(markdown_row(format_title(part), measured, maximum, _format_verdict(part)))
         for name in ("failover", "failback"):
             if verdict := part["measurements"].get(f"{name}_verdict"):
                 seconds = _format_value(part["measurements"].get(f"{name}_seconds"), unit)
@@ -317,7 +360,9 @@ def _format_unpassed_parts(record: DrillRecord) -> str:
 def _list_evidence(part: Part) -> list[str]:
     lines = [*part["evidence"], *(f"Deviation: {text}" for text in part["deviations"])]
     fault = part["fault"]
-    measured = [(_EVIDENCE_NAMES.get(name, name), value) for name, value in sorted(part["measurements"].items())]
+    in_title = (SUBJECTS, COVERED, FOUND) if get_reach(part) else ()
+    names = [name for name in sorted(part["measurements"]) if name not in in_title]
+    measured = [(_EVIDENCE_NAMES.get(name, name), part["measurements"][name]) for name in names]
     if fault:
         confirmed = f"confirmed {fault['confirmed_at']}" if fault["confirmed_at"] else "not confirmed"
         rollback = (
@@ -338,7 +383,7 @@ PAGE = Page(
     verdict=_format_verdict,
     not_passed=_format_unpassed_parts,
     part=get_label,
-    scope=_format_scope,
+    part_title=format_title,
     value=_format_value,
     start_time=_format_start_time,
 )

@@ -80,7 +80,8 @@ options:
         elements: str
         default: []
       not_drilled:
-        description: List of the missing variables, for each drill part that is not configured.
+        description: List of the missing variables or systems, for each drill part that is not configured. An empty list
+          means that a search of all hosts found no such system.
         type: dict
         default: {}
       reason:
@@ -137,6 +138,16 @@ options:
       - Metrics file for the node_exporter textfile collector. The metrics show when each drill part last passed. Used
         only if O(state=finished) or O(state=aborted).
     type: path
+  finding_owner:
+    description:
+      - Owner of the findings about drill parts that could not run. Defaults to the operator.
+      - This option is private to the role C(dr_drill), and can change in any release.
+    type: str
+  finding_days:
+    description:
+      - Days until those findings are due. Also accepts a duration, such as V(30d). Defaults to 30 days.
+      - This option is private to the role C(dr_drill), and can change in any release.
+    type: raw
   phase:
     description: Deprecated. Use O(custodes.security_dr.drill_part#module:name).
     type: str

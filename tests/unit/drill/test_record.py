@@ -109,7 +109,9 @@ class TestVerdict:
         record = run_drill(directory, {"skip_reason": "a real alert is firing"})
         assert (record["verdict"], record["parts"][0]["verdict"]) == ("failed", "skipped")
         assert record["parts"][0]["deviations"] == ["Skipped: a real alert is firing"]
-        assert record["findings"] == []
+        assert [one["text"] for one in record["findings"]] == [
+            "The drill could not run this part: a real alert is firing."
+        ]
 
     def test_missing_part_fails_the_drill(self, directory: Path) -> None:
         assert run_drill(directory, {"measured": 1.0}, scope=["logs", "alerting"])["verdict"] == "failed"

@@ -114,6 +114,7 @@ def test_crash_in_the_metrics_leaves_the_record_to_be_signed(tmp_path, monkeypat
     Drill(tmp_path / "records").start(DETAILS, [], NOW)
     monkeypatch.setattr(drill_record, "render_metrics", Mock(side_effect=KeyError("parts")))
     options = {"directory": tmp_path / "records", "state": "finished", "metrics_file": tmp_path / "drill.prom"}
+    options |= {"finding_owner": None, "finding_days": None}
     result = drill_record.ActionModule._run(Mock(_task=Mock(check_mode=False)), options, NOW)
     assert result["record"]["sha256"]
     assert "parts" in result["metrics_problem"]

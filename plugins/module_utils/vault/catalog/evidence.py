@@ -145,8 +145,8 @@ def _parse_trials(store: Store, trials: Sequence[dict[str, Any]]) -> list[Trial]
         raise ManifestError(f"{store.label}/{EVIDENCE}{MANIFEST_SUFFIX} is damaged: it has an invalid time.") from None
 
 
-def add_trial(store: Store, trial: Trial) -> None:
-    """Add a trial to the record, or replace a damaged record. Raises FileError."""
+def add_trial(store: Store, trial: Trial, *, is_nightly: bool = False) -> None:
+    """Add a trial to the record, or replace a damaged record. Only a nightly test is counted. Raises FileError."""
     tallies: list[Tally] = []
     try:
         fields = _read_fields(store)
@@ -160,7 +160,9 @@ def add_trial(store: Store, trial: Trial) -> None:
     for one in reversed(earlier):
         # The record keeps its order, even if the clock of another host is ahead.
         limit = one["ended_at"] = min(one["ended_at"], limit - 0.001)
-    write_record(store, _drop_superseded([*earlier, trial]), count_trial(tallies, trial))
+    if is_nightly:
+        tallies = count_trial(tallies, trial)
+    write_record(store, _drop_superseded([*earlier, trial]), tallies)
 
 
 def _drop_superseded(trials: Sequence[Trial]) -> list[Trial]:

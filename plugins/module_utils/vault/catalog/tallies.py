@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Count the restore tests of each cluster and calendar quarter (UTC). This is pure."""
+"""Count the scheduled restore tests of each cluster and calendar quarter (UTC). This is pure."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import TypedDict
 from ...base.times import format_exact_time
 from ..snapshot.manifest import Manifest
 from .lineage import identify, relate
-from .proven import RESTORE_TEST, Trial
+from .proven import Trial
 
 MAX_TALLIES = 24
 
@@ -36,9 +36,7 @@ def name_quarter(date: str) -> str:
 
 
 def count_trial(tallies: Sequence[Tally], trial: Trial) -> list[Tally]:
-    """Return the tallies with this trial, if it is a restore test. The least recently changed ones are dropped."""
-    if trial["by"] != RESTORE_TEST:
-        return [*tallies]
+    """Return the tallies with this trial. The least recently changed ones are dropped."""
     quarter, failed = name_quarter(format_exact_time(trial["ended_at"])), int(bool(trial["failed"]))
     new = Tally(quarter=quarter, snapshot=trial["snapshot"], passed=1 - failed, failed=failed)
     others = []

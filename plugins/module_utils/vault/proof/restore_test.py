@@ -193,6 +193,7 @@ def run(
         FileError: the state or the metrics cannot be written.
     """
     started = time.monotonic()
+    is_nightly = _is_started_by_timer(environ)
     previous: Report = sanitize(read_last_report(settings), {"last_passed": int, "secrets": {str: int}})
     report: Report = {**previous, "snapshot": None, "result": PASSED, "problem": None, "warnings": []}
     report["format"] = STATE_FORMAT
@@ -222,7 +223,7 @@ def run(
             raise
         report.update({"result": DAMAGED if isinstance(error, ContentError) else FAILED, "problem": str(error)})
     report["seconds"] = round(time.monotonic() - started)
-    _publish(settings.stores, snapshot, report, _make_trial(settings, snapshot, report, checks))
+    _publish(settings.stores, snapshot, report, _make_trial(settings, snapshot, report, checks), is_nightly)
     if log_problem and report["result"] == PASSED:
         problem = f"{report['snapshot']} passes only without its archived log, so recover it by name. {log_problem}"
         report.update({"result": FAILED, "problem": problem})
@@ -230,6 +231,23 @@ def run(
         textfile.write(settings.metrics_file, render_metrics(report))
     write_json(settings.state_file, report)
     return report
+
+
+def _is_started_by_timer(environ: Mapping[str, str]) -> bool:
+    """Return whether this process is the run of the service that the timer has started.
+
+    Playbooks and operators start the same service, but the timer then remains in the state "waiting". The variable
+    TRIGGER_UNIT would need systemd 252.
+    """
+    invocation = environ.get("INVOCATION_ID")
+    is_the_service = bool(invocation) and invocation == _read_unit_property("service", "InvocationID")
+    return is_the_service and _read_unit_property("timer", "SubState") == "running"
+
+
+def _read_unit_property(unit_type: str, name: str) -> str:
+    unit = f"{agent_units.RESTORE_TEST}.{unit_type}"
+    _status, value = run_program(["systemctl", "show", f"--property={name}", "--value", unit])
+    return value.strip()
 
 
 def _restore(
@@ -352,13 +370,15 @@ def _make_trial(settings: Settings, snapshot: FetchResult | None, report: Report
     return trial
 
 
-def _publish(stores: Sequence[Store], snapshot: FetchResult | None, report: Report, trial: Trial) -> None:
+def _publish(
+    stores: Sequence[Store], snapshot: FetchResult | None, report: Report, trial: Trial, is_nightly: bool
+) -> None:
     for store in stores:
         try:
             # A listing shows a result only with a manifest, and the tool that made the snapshot would never delete it.
             if snapshot and snapshot.manifest is not None:
                 _write_beside(store, snapshot, report)
-            add_trial(store, trial)
+            add_trial(store, trial, is_nightly=is_nightly)
         except CustodesError as error:
             report["warnings"].append(f"The result was not stored in {store.label}: {error}")
 

@@ -22,7 +22,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.
     check_schedule,
     find_overdue_time,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.evidence import add_trial, read_tallies
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.evidence import (
+    add_trial,
+    read_record,
+    read_tallies,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.history import (
     judge_newest,
     read_history,
@@ -122,6 +126,26 @@ def test_a_requested_test_is_not_skipped(hosts, monkeypatch):
     assert (first_runs.prove_again(None, "b"), hosts.verdicts()) == ((True, False), (True, True))
 
 
+@pytest.mark.parametrize(
+    ("environ", "timer_state", "counted"),
+    [
+        pytest.param({"INVOCATION_ID": "test"}, "running", [1], id="timer"),
+        pytest.param({"INVOCATION_ID": "test"}, "waiting", [], id="systemctl start"),
+        pytest.param({"INVOCATION_ID": "other"}, "running", [], id="another service"),
+        pytest.param({}, "running", [], id="shell or controller"),
+    ],
+)
+def test_only_a_test_of_the_timer_is_counted(hosts, monkeypatch, environ, timer_state, counted):
+    shown = {
+        "systemctl show --property=InvocationID --value custodes-restore-test.service": "test\n",
+        "systemctl show --property=SubState --value custodes-restore-test.timer": f"{timer_state}\n",
+    }
+    monkeypatch.setattr(restore_test, "run_program", lambda command: (0, shown.get(" ".join(command), "")))
+    restore_test.run(hosts.settings(), environ)
+    assert [tally["passed"] for tally in read_tallies(hosts.store)] == counted
+    assert len(read_record(hosts.store)) == 2
+
+
 def test_every_host_has_the_baseline_until_one_accepts_the_loss(hosts):
     hosts.secrets = 0
     assert [hosts.test(host) for host in "abcd"] == ["failed"] * 4
@@ -165,6 +189,7 @@ def test_a_stopped_test_is_reported_unless_it_was_removed(hosts):
         return bool(check_schedule([hosts.store], hosts.manifest, time.time() + days * DAY))
 
     assert (is_reported(7), is_reported(9)) == (False, True)
+    add_trial(hosts.store, read_history(hosts.store)["trials"][-1], is_nightly=True)
     tallies = read_tallies(hosts.store)
     restore_test.retire(hosts.settings())
     assert read_tallies(hosts.store) == tallies != []
