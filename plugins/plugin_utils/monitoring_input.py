@@ -1,28 +1,45 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the variables with which the playbooks reach the monitoring."""
+"""Read the variables with which the playbooks reach the monitoring, and pass them to the module that reads it."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from ansible.template import Templar
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import explain, read_regular
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.programs import find_installed
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import (
     decode_certificates,
     select_certificates,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import parse_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.settings import (
+    AssessmentSettings,
+    PlaceSettings,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import (
     open_kubectl,
     parse_selection,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import pin_context
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
+    is_controller,
+    match_hosts,
+    to_plain,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
+
+_MODULE = "custodes.security_dr._monitoring_assessment"
+_PLAYBOOK = "assess_monitoring"
 
 Execute = Callable[[str, dict[str, Any]], Mapping[str, Any]]
 """Runs a module with these options on the host of the task, and returns its result."""
@@ -55,11 +72,93 @@ def read_certificates(path: str, variable: str) -> str:
     return certificates
 
 
+def read_place(templar: Templar, task_vars: Mapping[str, Any]) -> PlaceSettings:
+    """Return the controller's settings that decide which host reads the monitoring. Raises ConfigError."""
+    return Reader(_PLAYBOOK, templar, task_vars["hostvars"]["localhost"]).read(PlaceSettings)
+
+
+def read_settings(templar: Templar, task_vars: Mapping[str, Any]) -> AssessmentSettings:
+    """Return the settings of the task's host. Only the controller reads a Kubernetes cluster. Raises ConfigError."""
+    settings = Reader(_PLAYBOOK, templar, task_vars).read(AssessmentSettings)
+    return settings if is_controller(task_vars) else replace(settings, kubernetes="")
+
+
+def choose_host(settings: PlaceSettings, hosts: list[str]) -> str:
+    """Return the host that runs promtool: localhost, or the first of the `hosts`. Raises ConfigError."""
+    if settings.kubernetes or (settings.prometheus and find_installed(settings.rules_promtool)):
+        return "localhost"
+    if hosts:
+        return hosts[0]
+    inventory = "pass an inventory with the group prometheus"
+    if settings.prometheus:
+        raise ConfigError(
+            f"The controller has no {settings.rules_promtool}. Install it from Prometheus, or {inventory}."
+        )
+    raise ConfigError(
+        f"Set monitoring_prometheus to an address such as https://mon-1:9090, "
+        "or monitoring_kubernetes to a namespace, or "
+        f"{inventory}."
+    )
+
+
 def choose_forecast_host(templar: Templar, task_vars: Mapping[str, Any]) -> str:
     """Return the host that reads the forecast, or "" if the inventory has no monitoring. Raises CustodesError."""
-    raise NotImplementedError
+    place = read_place(templar, task_vars)
+    hosts = _list_monitoring_hosts(templar, task_vars)
+    if hosts:
+        return choose_host(place, hosts)
+    # A forecast does not need promtool for the servers and their problems.
+    return "localhost" if place.prometheus or place.kubernetes else ""
+
+
+def _list_monitoring_hosts(templar: Templar, task_vars: Mapping[str, Any]) -> list[str]:
+    pattern = Reader(_PLAYBOOK, templar, task_vars["hostvars"]["localhost"]).get("monitoring_hosts")
+    if pattern is None:
+        return list(to_plain(task_vars["groups"].get("prometheus", [])))
+    if isinstance(pattern, list):
+        pattern = ",".join(pattern)
+    return match_hosts(templar, pattern) if pattern else []
 
 
 def read_forecast(execute: Execute, templar: Templar, task_vars: Mapping[str, Any], predicts: bool) -> dict[str, Any]:
-    """Return the facts that a drill needs about the monitoring. Raises CustodesError."""
-    raise NotImplementedError
+    """Return the fields of `Forecast` in assessment/forecast.py, and the CA certificates as ``ca_pem``.
+
+    Call this in a task of the host that `choose_forecast_host` returns. Raises CustodesError.
+    """
+    result = run_step(execute, "forecast", read_settings(templar, task_vars), predicts=predicts)
+    return dict(result["forecast"])
+
+
+def run_step(execute: Execute, step: str, settings: AssessmentSettings, **further: Any) -> dict[str, Any]:
+    """Return the result of a step of the module, whose request also gets `further`. Raises CustodesError."""
+    parsed: dict[str, Any] = {}
+    request = {**_build_request(settings), **further}
+    for _attempt in range(2):
+        options: dict[str, Any] = {"step": step, "settings": {**request, "parsed": parsed}}
+        if settings.password:
+            options["url_password"] = settings.password
+        result: dict[str, Any] = to_plain(execute(_MODULE, options))
+        if result.get("failed"):
+            raise AlertingError(result.get("msg"))
+        if "unparsed" not in result:
+            return result
+        # The host has no PyYAML.
+        parsed = {key: parse_config(bytes.fromhex(key).decode()) for key in result["unparsed"]}
+    raise AlertingError("A server's configuration has changed during the assessment. Run it again.")
+
+
+def _build_request(settings: AssessmentSettings) -> dict[str, Any]:
+    """Return the module's settings. Without an address, the host's own Prometheus is read as the role reads it."""
+    addresses = settings.prometheus
+    pods = select_cluster(settings.kubernetes) if settings.kubernetes else None
+    return {
+        "kubernetes": pods,
+        "prometheus": addresses if addresses or pods else [settings.rules_url],
+        "alertmanagers": settings.alertmanager,
+        "username": settings.username,
+        "ca_pem": read_certificates(controller_path(settings.ca_cert), "monitoring_ca_cert"),
+        "ca_file": "" if addresses or pods or settings.ca_cert else settings.rules_ca_cert,
+        "promtool": settings.rules_promtool,
+        "skip": settings.assess_skip,
+        "ignore": settings.kubernetes_ignore,
+    }

@@ -6,30 +6,28 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
-    AlertingError,
-    ConfigError,
     CustodesError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.programs import find_installed
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import parse_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.settings import (
     AssessmentSettings,
-    PlaceSettings,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
-    read_certificates,
-    select_cluster,
+    Execute,
+    choose_host,
+    read_place,
+    read_settings,
+    run_step,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
@@ -37,8 +35,6 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables imp
     get_start_warnings,
     repeat_warnings,
 )
-
-_MODULE = "custodes.security_dr._monitoring_assessment"
 
 
 class ActionModule(Action):
@@ -58,16 +54,12 @@ class ActionModule(Action):
         reader = Reader("assess_monitoring", self._templar, variables)
         try:
             if options.get("step") == "choose_host":
-                place = Reader("assess_monitoring", self._templar, variables["hostvars"]["localhost"]).read(
-                    PlaceSettings
-                )
-                return {"changed": False, "host": _choose_host(place, given["hosts"])}
-            settings = reader.read(AssessmentSettings)
-            if not is_controller(variables):
-                settings = replace(settings, kubernetes="")
+                return {"changed": False, "host": choose_host(read_place(self._templar, variables), given["hosts"])}
+            settings = read_settings(self._templar, variables)
+            execute = partial(self._execute_module, task_vars=variables)
             if is_listing:
-                return {"changed": False, **self._list_alertmanagers(settings, variables)}
-            assessment = self._assess(_build_request(settings), settings.password, variables)
+                return {"changed": False, **self._list_alertmanagers(execute, settings, variables)}
+            assessment = run_step(execute, "assess", settings)["assessment"]
             return self._show(assessment, settings, variables)
         except CustodesError as error:
             message = f"Cannot {'find the Alertmanagers' if is_listing else 'assess the monitoring'}. {error}"
@@ -77,7 +69,9 @@ class ActionModule(Action):
                 return {"changed": False}
             return {"failed": True, "msg": message, "error_type": type(error).__name__}
 
-    def _list_alertmanagers(self, settings: AssessmentSettings, variables: dict[str, Any]) -> dict[str, Any]:
+    def _list_alertmanagers(
+        self, execute: Execute, settings: AssessmentSettings, variables: dict[str, Any]
+    ) -> dict[str, Any]:
         """Return the addresses for the delivery test, and the CA file on the host of this task."""
         ca_cert = controller_path(settings.ca_cert) if is_controller(variables) else settings.rules_ca_cert
         if settings.alertmanager:
@@ -85,25 +79,8 @@ class ActionModule(Action):
             urls = [Http(url, server_name="Alertmanager").url for url in settings.alertmanager]
             return {"urls": urls, "ca_cert": ca_cert, "username": settings.username}
         # A discovered address gets no login.
-        result = self._call("list_alertmanagers", _build_request(settings), settings.password, variables)
+        result = run_step(execute, "list_alertmanagers", settings)
         return {"urls": result["urls"], "ca_cert": ca_cert}
-
-    def _call(self, step: str, request: dict[str, Any], password: str, variables: dict[str, Any]) -> Any:
-        options: dict[str, Any] = {"step": step, "settings": request}
-        if password:
-            options["url_password"] = password
-        result = to_plain(self._execute_module(_MODULE, options, task_vars=variables))
-        if result.get("failed"):
-            raise AlertingError(result.get("msg"))
-        return result
-
-    def _assess(self, request: dict[str, Any], password: str, variables: dict[str, Any]) -> Mapping[str, Any]:
-        for _attempt in range(2):
-            result = self._call("assess", request, password, variables)
-            if "assessment" in result:
-                return dict(result["assessment"])
-            request["parsed"] = {key: parse_config(bytes.fromhex(key).decode()) for key in result["unparsed"]}
-        raise AlertingError("A server's configuration has changed during the assessment. Run it again.")
 
     def _show(
         self, assessment: Mapping[str, Any], settings: AssessmentSettings, variables: Mapping[str, Any]
@@ -125,38 +102,3 @@ def _describe_access(settings: AssessmentSettings) -> dict[str, str]:
         "monitoring_username": settings.username,
     }
     return {name: value for name, value in variables.items() if value}
-
-
-def _choose_host(settings: PlaceSettings, hosts: list[str]) -> str:
-    if settings.kubernetes or (settings.prometheus and find_installed(settings.rules_promtool)):
-        return "localhost"
-    if hosts:
-        return hosts[0]
-    inventory = "pass an inventory with the group prometheus"
-    if settings.prometheus:
-        raise ConfigError(
-            f"The controller has no {settings.rules_promtool}. Install it from Prometheus, or {inventory}."
-        )
-    raise ConfigError(
-        f"Set monitoring_prometheus to an address such as https://mon-1:9090, "
-        "or monitoring_kubernetes to a namespace, or "
-        f"{inventory}."
-    )
-
-
-def _build_request(settings: AssessmentSettings) -> dict[str, Any]:
-    """Return the module's settings. Without an address, the host's own Prometheus is read as the role reads it."""
-    addresses = settings.prometheus
-    pods = select_cluster(settings.kubernetes) if settings.kubernetes else None
-    return {
-        "kubernetes": pods,
-        "prometheus": addresses if addresses or pods else [settings.rules_url],
-        "alertmanagers": settings.alertmanager,
-        "username": settings.username,
-        "ca_pem": read_certificates(controller_path(settings.ca_cert), "monitoring_ca_cert"),
-        "ca_file": "" if addresses or pods or settings.ca_cert else settings.rules_ca_cert,
-        "promtool": settings.rules_promtool,
-        "skip": settings.assess_skip,
-        "ignore": settings.kubernetes_ignore,
-        "parsed": {},
-    }

@@ -30,7 +30,7 @@ options:
   step:
     description: Step of the playbook.
     type: str
-    choices: [choose_host, assess, list_alertmanagers]
+    choices: [choose_host, assess, list_alertmanagers, forecast]
     default: assess
   settings:
     description: The request. The action adds the playbook's variables.
@@ -65,6 +65,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     HAS_YAML,
     parse_config,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.forecast import forecast
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.job import assess
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import (
     Access,
@@ -72,10 +73,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
     Stack,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import Servers
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import (
+    collect_certificates,
+    create_tls_context,
+)
 
 SPEC: dict[str, dict[str, Any]] = {
-    "step": {"type": "str", "choices": ["choose_host", "assess", "list_alertmanagers"], "default": "assess"},
+    "step": {
+        "type": "str",
+        "choices": ["choose_host", "assess", "list_alertmanagers", "forecast"],
+        "default": "assess",
+    },
     "settings": {"type": "dict", "required": True},
     "url_password": {"type": "str", "no_log": True},
 }
@@ -84,7 +92,8 @@ SPEC: dict[str, dict[str, Any]] = {
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(SPEC, vault=False)
-    step = _list_alertmanagers if module.params["step"] == "list_alertmanagers" else _run
+    steps = {"list_alertmanagers": _list_alertmanagers, "forecast": _forecast}
+    step = steps.get(module.params["step"], _assess)
     module.run(lambda: step(module.params["settings"], module.params["url_password"] or ""))
 
 
@@ -108,7 +117,7 @@ def _list_alertmanagers(settings: dict[str, Any], password: str) -> dict[str, An
     return {"changed": False, "urls": urls}
 
 
-def _run(settings: dict[str, Any], password: str) -> dict[str, Any]:
+def _assess(settings: dict[str, Any], password: str) -> dict[str, Any]:
     promtool = find_installed(settings["promtool"])
     if not promtool:
         raise AlertingError(
@@ -116,14 +125,31 @@ def _run(settings: dict[str, Any], password: str) -> dict[str, Any]:
             "The program is part of Prometheus' release archive."
         )
     stack = _read_stack(settings, password)
-    servers: list[Server] = [*stack.monitors, *stack.notifiers]
-    # For a host without PyYAML, the action parses the texts and calls again. A result would escape plain text.
-    keys = {server: server.config_text.encode().hex() for server in servers}
-    if not HAS_YAML and not all(key in settings["parsed"] for key in keys.values()):
-        return {"changed": False, "unparsed": list(keys.values())}
-    for server, key in keys.items():
-        server.config = settings["parsed"][key] if key in settings["parsed"] else parse_config(server.config_text)
+    if unparsed := _parse_configs(stack, settings["parsed"]):
+        return {"changed": False, "unparsed": unparsed}
     return {"changed": False, "assessment": assess(stack, promtool, settings["skip"], settings.get("ignore", ()))}
+
+
+def _forecast(settings: dict[str, Any], password: str) -> dict[str, Any]:
+    stack = _read_stack(settings, password)
+    if unparsed := _parse_configs(stack, settings["parsed"]):
+        return {"changed": False, "unparsed": unparsed}
+    promtool = find_installed(settings["promtool"]) or ""
+    result = forecast(stack, settings["username"], promtool, predicts=settings["predicts"])
+    ca_pem = collect_certificates(settings["ca_file"]) if settings["ca_file"] else settings["ca_pem"]
+    return {"changed": False, "forecast": {**result, "ca_pem": ca_pem}}
+
+
+def _parse_configs(stack: Stack, parsed: dict[str, Any]) -> list[str]:
+    """Set the `config` of each server. Without PyYAML, return the texts, which the action parses for another call."""
+    servers: list[Server] = [*stack.monitors, *stack.notifiers]
+    # A result would escape plain text.
+    keys = {server: server.config_text.encode().hex() for server in servers}
+    if not HAS_YAML and not all(key in parsed for key in keys.values()):
+        return list(keys.values())
+    for server, key in keys.items():
+        server.config = parsed[key] if key in parsed else parse_config(server.config_text)
+    return []
 
 
 if __name__ == "__main__":

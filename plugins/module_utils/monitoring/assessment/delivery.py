@@ -104,7 +104,7 @@ class Delivery:
         self._now = now
         self._receivers = Receivers(stack, now)
         self._get_present = cache(lambda notifier: _Alerts(notifier, self._iter_present(notifier)))
-        self._get_link_problem = cache(self._check_link)
+        self.get_link_problem = cache(self._check_link)
 
     def follow(self, failure: Failure, firings: Sequence[Firing]) -> Iterator[Outcome]:
         """Yield an outcome for each way that one of these alerts takes."""
@@ -230,7 +230,7 @@ class Delivery:
                     yield parse_exact_time(alert.get("activeAt")) + rule.duration - self._now, labels
 
     def _find_doubt(self, firing: Firing, notifier: Notifier, hold: float) -> str:
-        if problem := self._get_link_problem(firing.monitor, notifier):
+        if problem := self.get_link_problem(firing.monitor, notifier):
             return problem
         if firing.lasts < hold:
             return "it may resolve before Alertmanager sends it"

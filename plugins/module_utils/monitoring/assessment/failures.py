@@ -175,24 +175,13 @@ class Failures:
     def stop_log_backend(self) -> Iterator[Failure]:
         """Yield the end of the backend behind each output of Fluent Bit, or else of each scraped backend."""
         backends = [node for node in self._estate.list_nodes(*_BACKEND_WORDS) if not node.is_down]
-        rates = self._estate.read(f'rate(fluentbit_output_proc_records_total{{name!~"{_NOT_A_BACKEND}"}}[5m])')
-        outputs: dict[tuple[str, str], list[Reading]] = {}
-        for reading in rates:
-            outputs.setdefault((reading.view.target.job, reading.labels.get("name", "")), []).append(reading)
+        outputs = self._read_outputs()
         if not outputs:
             yield from choose(self._estate, backends, _describe_backend)
         for (job, name), readings in outputs.items():
-            failure = Failure(f"the output {name} of the job {job}", delays={"Fluent Bit's next flush": 5})
-            failure.condition = "the output has a retry limit and so drops records"
+            failure = _stall_output(job, name, readings)
             if backends:
                 failure.condition += ", or if this output sends to a backend that Prometheus scrapes"
-            busiest = {one.view.monitor: one for one in sorted(readings, key=lambda reading: reading.value)}
-            for view, _labels, rate in busiest.values():
-                retry = grow(min(rate, _RETRIES_PER_SECOND))
-                stall = {"fluentbit_output_proc_.*": freeze, "fluentbit_output_retrie(s|d_records)_total": retry}
-                drop = {"fluentbit_output_(retries_failed|dropped_records)_total": retry}
-                failure.effects += change(view, stall, job=job, name=name)
-                failure.perhaps += change(view, drop, job=job, name=name)
             for backend in backends:
                 word = "|".join(word for kind, word in _BACKEND_WORDS.items() if kind in backend.kinds)
                 namesakes = [other for _job, other in outputs if re.search(word, other)]
@@ -201,6 +190,35 @@ class Failures:
                 elif not namesakes or name in namesakes:
                     failure.perhaps += _stop_backend(backend)
             yield failure
+
+    def block_log_output(self, output: str) -> Iterator[Failure]:
+        """Yield, for each job, that Fluent Bit cannot reach the backend of an output. The backend keeps running."""
+        for (job, name), readings in self._read_outputs().items():
+            if name == output:
+                # A drill writes lines, so an output that is idle now retries too.
+                busy = [reading._replace(value=_RETRIES_PER_SECOND) for reading in readings]
+                yield _stall_output(job, name, busy)
+
+    def _read_outputs(self) -> dict[tuple[str, str], list[Reading]]:
+        """Return the records per second of Fluent Bit's outputs, by the job and the output's name."""
+        rates = self._estate.read(f'rate(fluentbit_output_proc_records_total{{name!~"{_NOT_A_BACKEND}"}}[5m])')
+        outputs: dict[tuple[str, str], list[Reading]] = {}
+        for reading in rates:
+            outputs.setdefault((reading.view.target.job, reading.labels.get("name", "")), []).append(reading)
+        return outputs
+
+
+def _stall_output(job: str, name: str, rates: Sequence[Reading]) -> Failure:
+    failure = Failure(f"the output {name} of the job {job}", delays={"Fluent Bit's next flush": 5})
+    failure.condition = "the output has a retry limit and so drops records"
+    busiest = {one.view.monitor: one for one in sorted(rates, key=lambda reading: reading.value)}
+    for view, _labels, rate in busiest.values():
+        retry = grow(min(rate, _RETRIES_PER_SECOND))
+        stall = {"fluentbit_output_proc_.*": freeze, "fluentbit_output_retrie(s|d_records)_total": retry}
+        drop = {"fluentbit_output_(retries_failed|dropped_records)_total": retry}
+        failure.effects += change(view, stall, job=job, name=name)
+        failure.perhaps += change(view, drop, job=job, name=name)
+    return failure
 
 
 def _name_backup(reading: Reading) -> str:

@@ -93,14 +93,14 @@ class Estate:
         self._matchers: dict[str, set[Matcher]] = {}
         for matcher in _iter_all_matchers(stack):
             self._matchers.setdefault(matcher.name, set()).add(matcher)
-        addresses = {_get_address(View(*key)): server for key, server in stack.identities.items()}
+        addresses = {get_address(View(*key)): server for key, server in stack.identities.items()}
         nodes: dict[object, Node] = {}
         for monitor in stack.monitors:
-            users = Counter((target.job, _get_address(View(monitor, target))) for target in monitor.targets.values())
+            users = Counter((target.job, get_address(View(monitor, target))) for target in monitor.targets.values())
             for kind, instances in monitor.systems.instances.items():
                 for job, instance in sorted(instances):
                     view = _find_view(monitor, job, instance)
-                    address = _get_address(view)
+                    address = get_address(view)
                     is_behind_proxy = users[job, address] > 1 and not view.is_probe
                     server = addresses.get(address) if view.is_probe else stack.identities.get(view)
                     node = nodes.setdefault(server or (instance if is_behind_proxy else address), Node(server))
@@ -172,7 +172,7 @@ def _find_view(monitor: Monitor, job: str, instance: str) -> View:
     return View(monitor, monitor.targets.get((job, instance), elsewhere))
 
 
-def _get_address(view: View) -> str:
+def get_address(view: View) -> str:
     """Return HOST:PORT of the process."""
     url = (view.target.probed_url if view.is_probe else view.target.url) or view.target.instance
     resolved = view.monitor.resolve(url if "://" in url else f"tcp://{url}")

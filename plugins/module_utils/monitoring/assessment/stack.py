@@ -98,6 +98,7 @@ class Monitor:
     Attributes:
         pools: the text of each scrape job, which may contain secrets. The jobs of scrape_config_files are missing.
         notifiers: the Alertmanagers that get its alerts. `unread_notifiers` has the errors of the others.
+        unread_urls: the addresses of those others.
         link_problems: for each Alertmanager, a reason why the alerts may not arrive, or "".
     """
 
@@ -111,6 +112,7 @@ class Monitor:
     pools: dict[str, str] = field(repr=False)
     notifiers: list[Notifier] = field(default_factory=list)
     unread_notifiers: list[str] = field(default_factory=list)
+    unread_urls: list[str] = field(default_factory=list)
     link_problems: dict[Notifier, str] = field(default_factory=dict)
     config: Mapping[str, Any] = field(default_factory=dict)
 
@@ -134,6 +136,7 @@ class Stack:
     Attributes:
         unread_monitors: the errors of the Prometheus servers that are up, but could not be read.
         identities: the server behind a target.
+        given_notifiers: the Alertmanagers at the operator's addresses. Only these get the login.
     """
 
     def __init__(self, access: Access) -> None:
@@ -147,17 +150,22 @@ class Stack:
         self.identities: dict[tuple[Monitor, Target], Server] = {}
         for url in access.list_prometheus():
             self._add_monitor(url)
-        given = [self._add_notifier(url) for url in access.alertmanagers]
-        for url in [] if given else access.list_alertmanager_pods():
+        self.given_notifiers = [self._add_notifier(url) for url in access.alertmanagers]
+        for url in [] if self.given_notifiers else access.list_alertmanager_pods():
             # If Prometheus uses this pod, `_find_notifiers` reports the error.
             with suppress(AlertingError):
                 self._add_notifier(url)
         # The list grows while the servers name their peers.
         for monitor in self.monitors:
-            self._find_notifiers(monitor, given)
+            self._find_notifiers(monitor, self.given_notifiers)
             self.unread_monitors += self._identify(monitor, "prometheus", self._add_monitor, self.monitors)
         for monitor in self.monitors:
             self._identify(monitor, "alertmanager", self._add_notifier, self.notifiers)
+
+    def check_link(self, monitor: Monitor, url: str, working_url: str) -> str:
+        """Return why alerts to `url` may not arrive at the Alertmanager at `working_url`, or ""."""
+        connect = self._access.get_connect(url)
+        return find_link_problem(url, monitor.config_text, working_url, self._access.context, connect)
 
     def _find_notifiers(self, monitor: Monitor, given: Sequence[Notifier]) -> None:
         found, errors = {}, {}
@@ -170,11 +178,10 @@ class Stack:
         replacements = [notifier for notifier in given if notifier not in found.values()]
         found.update(zip(errors, replacements))
         monitor.notifiers = list(found.values())
-        monitor.unread_notifiers = [error for url, error in errors.items() if url not in found]
+        monitor.unread_urls = [url for url in errors if url not in found]
+        monitor.unread_notifiers = [errors[url] for url in monitor.unread_urls]
         for url, notifier in found.items():
-            connect = self._access.get_connect(url)
-            problem = find_link_problem(url, monitor.config_text, notifier.url, self._access.context, connect)
-            monitor.link_problems[notifier] = problem
+            monitor.link_problems[notifier] = self.check_link(monitor, url, notifier.url)
 
     def _is_deleted_pod(self, url: str, working: int) -> bool:
         """Return whether an address is left over. Prometheus lists a deleted pod until its discovery catches up."""

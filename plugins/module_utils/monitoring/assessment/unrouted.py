@@ -17,7 +17,7 @@ from ..alerts.rules import check_labels
 from ..prometheus.matchers import Labels
 
 SETTING = "monitoring_rules_labels: "
-_URGENT = re.compile(r"page|crit|on.?call|urgent|high|opsgenie|victorops|\b(p|sev)[01]\b", re.IGNORECASE)
+URGENT = re.compile(r"page|crit|on.?call|urgent|high|opsgenie|victorops|\b(p|sev)[01]\b", re.IGNORECASE)
 
 
 def find_route_fix(config: Mapping[str, Any], labels: Labels) -> str:
@@ -25,13 +25,14 @@ def find_route_fix(config: Mapping[str, Any], labels: Labels) -> str:
     # A setting that needs none of this alert's labels is the same in all rows.
     for start in ({"alertname": "Other"}, labels) if is_ours(labels) else ():
         changes = {level: _choose_change(config, {**start, "severity": level}) for level in ("critical", "warning")}
-        if _list_routes(config, {**labels, **changes.get(labels.get("severity", ""), {})}):
+        if list_notifying_routes(config, {**labels, **changes.get(labels.get("severity", ""), {})}):
             return _describe_setting(config, start, changes)
     listed = ", ".join(f"{name}={value}" for name, value in sorted(labels.items()))
     return f"Add a route for its labels: {listed}."
 
 
-def _list_routes(config: Mapping[str, Any], labels: Labels) -> list[Route]:
+def list_notifying_routes(config: Mapping[str, Any], labels: Labels) -> list[Route]:
+    """Return the routes of an alert whose receiver has an integration. Raises AlertingError."""
     return [route for route in route_alert(config, labels) if route.integrations]
 
 
@@ -39,13 +40,15 @@ def _choose_change(config: Mapping[str, Any], labels: Labels) -> Labels:
     """Return the labels that route an alert. A critical alert prefers a pager, and a warning avoids one."""
 
     def rank(change: Labels) -> tuple[bool, ...]:
-        route = _list_routes(config, {**labels, **change})[0]
-        is_urgent = bool(_URGENT.search(" ".join([route.receiver, *route.integrations, *change.values()])))
+        route = list_notifying_routes(config, {**labels, **change})[0]
+        is_urgent = bool(URGENT.search(" ".join([route.receiver, *route.integrations, *change.values()])))
         is_timed = bool(route.muted_during or route.active_during)
         return bool(change), is_timed, is_urgent != (labels["severity"] == "critical")
 
     allowed = filter(_is_allowed, iter_label_changes(config["route"], labels))
-    return min((change for change in allowed if _list_routes(config, {**labels, **change})), key=rank, default={})
+    return min(
+        (change for change in allowed if list_notifying_routes(config, {**labels, **change})), key=rank, default={}
+    )
 
 
 def _is_allowed(change: Labels) -> bool:
@@ -62,7 +65,7 @@ def _describe_setting(config: Mapping[str, Any], start: Labels, changes: Mapping
     for severity, change in changes.items():
         for name, value in change.items():
             setting.setdefault(name, {})[severity] = value
-        if routes := _list_routes(config, {**start, "severity": severity, **change}):
+        if routes := list_notifying_routes(config, {**start, "severity": severity, **change}):
             effects.append(f"{severity} alerts to {routes[0].receiver}")
     return (
         f"To route the collection's {' and its '.join(effects)}, add this to your variables, and run "

@@ -56,6 +56,19 @@ class Judge:
         except AlertingError as error:
             return Outcome(UNKNOWN, str(error))
 
+    def simulate(self, failure: Failure, seconds: float) -> list[Simulation]:
+        """Play a failure of one form to the end of `seconds`, with and without its possible effects.
+
+        Unlike `decide`, this does not stop at the first page. Raises AlertingError.
+        """
+        simulations = list(self._iter_simulations(failure, failure.effects))
+        if failure.perhaps:
+            simulations += self._iter_simulations(failure, failure.effects + failure.perhaps)
+        for simulation in simulations:
+            for horizon in list_horizons(seconds):
+                simulation.advance(horizon)
+        return simulations
+
     def _iter_simulations(self, failure: Failure, effects: Sequence[Effect]) -> Iterator[Simulation]:
         """Yield the failure on each server that sees it. Of equal servers, the first stands for all."""
         played = []
