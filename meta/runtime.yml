@@ -97,6 +97,10 @@ plugin_routing:
       redirect: custodes.security_dr.internal._check_selection
     _drill_backups:
       redirect: custodes.security_dr.internal._drill_backups
+    _drill_host:
+      redirect: custodes.security_dr.internal._drill_host
+    _drill_survey:
+      redirect: custodes.security_dr.internal._drill_survey
     _fleet:
       redirect: custodes.security_dr.internal._fleet
     _host_detection:
@@ -312,6 +316,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._check_selection
     _drill_backups:
       redirect: custodes.security_dr.internal._drill_backups
+    _drill_survey:
+      redirect: custodes.security_dr.internal._drill_survey
     _fleet:
       redirect: custodes.security_dr.internal._fleet
     _host_detection:

@@ -3,14 +3,15 @@
 # recovery, and record the result.
 #
 #   cd vault-kit && ansible-playbook dr-drill.yml
-#   ansible-playbook -i inventory custodes.security_dr.dr_drill -e @drill.yml \
-#     -e dr_drill_mode=drill -e dr_drill_confirm=production --tags logs,alerting \
+#   ansible-playbook -i inventory.yml -i ../inventory dr-drill.yml -e dr_drill_mode=rehearsal    # writes drill.yml
+#   ansible-playbook -i inventory.yml -i ../inventory dr-drill.yml -e @drill.yml \
+#     -e dr_drill_confirm=production --tags logs,alerting \
 #     -e '{"dr_drill_window": {"begin": "2026-11-27T20:00Z", "end": "2026-11-27T22:00Z"}}'
 #
 # Each configured part runs. Except through the kit's dr-drill.yml, the default mode is a rehearsal, which only checks that a drill is possible.
 # The drill has six parts, and an optional seventh that moves the production Vault to the second site and back (--tags failover).
-# If one part fails, the other parts still run. At the end of each part, the drill starts the stopped
-# service again. If the controller fails, a rollback timer on the host restarts the service. If a real alert fires, the drill
+# If one part fails, the other parts still run. At the end of each part, the drill rolls its
+# fault back. If the controller fails, a rollback timer on the host does that. If a real alert fires, the drill
 # rolls its fault back immediately and aborts.
 # Variables: roles/dr_drill/defaults/main.yml and docs/guides/drills.md. Weekly rehearsal: schedule_dr_drill.yml.
 
@@ -28,6 +29,19 @@
       run_once: true # noqa: run-once[task]
       register: __custodes_start
       tags: always
+
+- name: Look at what is installed on the hosts
+  hosts: all
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  become: true
+  tags: always
+  tasks:
+    # A host that does not answer is named later, and fails only the parts that need it.
+    - name: Search the host for the parts of the drill
+      ansible.builtin.import_role:
+        name: custodes.security_dr.dr_drill
+        tasks_from: survey
 
 - name: Start the disaster recovery drill
   hosts: localhost
@@ -76,13 +90,13 @@
       when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: vault
 
-    - name: Part 2 - Logs - stop the primary backend, and find a line from every host in the secondary backend
+    - name: Part 2 - Logs - take the primary backend away, and find a line from every host in the secondary backend
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: logs}
       when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: logs
 
-    - name: Part 3 - Certificates - stop the CA, start it again, and renew a certificate
+    - name: Part 3 - Certificates - take the CA away, bring it back, and renew the certificates
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: certificates}
       when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
@@ -94,13 +108,13 @@
       when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: alerting
 
-    - name: Part 5 - Host detection - disconnect a host from its log store, and simulate an intruder
+    - name: Part 5 - Host detection - disconnect the hosts from their log store, and simulate an intruder
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: host_detection}
       when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')
       tags: host_detection
 
-    - name: Part 6 - Monitoring - stop the primary Prometheus server, and wait for the alert from the secondary server
+    - name: Part 6 - Monitoring - take the primary Prometheus server away, and wait for the alert from the secondary server
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: monitoring}
       when: dr_drill_part in __dr_drill_checked.scope and not __dr_drill_part_finish.abort_reason | default('')

@@ -73,7 +73,10 @@ def operator_path(variables: Context | Mapping[str, Any], value: Any, folder: st
         found = ours if _is_ours(Path(directory).resolve()) else theirs
         found += [str(Path(directory, folder, value)), str(Path(directory, value))]
     typed = controller_path(value)
-    return next(filter(os.path.exists, [*theirs, typed, *ours]), typed)
+    # In a kit, the variables of another inventory still name the files beside that inventory.
+    inventories = [Path(str(source)) for source in variables.get("ansible_inventory_sources", [])]
+    beside_inventories = [str(path.parent / value) for path in inventories if path.is_absolute()]
+    return next(filter(os.path.exists, [*theirs, typed, *beside_inventories, *ours]), typed)
 
 
 def _is_ours(directory: Path) -> bool:

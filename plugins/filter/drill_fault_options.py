@@ -47,9 +47,10 @@ _value:
 def drill_fault_options(part: str, settings: Mapping[str, Any], hostvars: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options."""
     from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
-    from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings
+    from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
+    from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
 
-    return fault_options(part, Settings(**settings, hostvars=hostvars))
+    return fault_options(part, read_settings(to_plain(settings), hostvars))
 
 
 class FilterModule:

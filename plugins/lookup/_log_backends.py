@@ -23,6 +23,9 @@ options:
     description: Hosts that ship the lines.
     type: list
     elements: str
+  plan:
+    description: The variable C(dr_drill_plan). Its hosts are the default, and its backends replace the outputs.
+    type: dict
   query_host:
     description: Host that searches.
     type: str
@@ -42,7 +45,7 @@ _raw:
   elements: dict
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
@@ -54,8 +57,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host imp
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
     evaluate,
     is_controller,
-    read_variable,
+    to_plain,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import find_shared_search
 
 _LISTS = {"searches": Access.list_searches, "indices": Access.list_indices, "addresses": Access.list_addresses}
 
@@ -70,29 +74,16 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         except LogsError as error:
             return [{"value": {}, "problem": str(error)}]
 
-    def _derive(self, term: str, variables: Any, hosts: Sequence[str] = (), query_host: str = "localhost") -> Any:
+    def _derive(
+        self, term: str, variables: Any, hosts: Sequence[str] = (), plan: Any = None, query_host: str = "localhost"
+    ) -> Any:
         def read(name: str) -> Any:
             return evaluate(self._templar, name) if name in variables else None
 
         if term in ALIASES:
-            return _find_shared_search(term, hosts or (), variables)
+            return find_shared_search(term, hosts or (), to_plain(plan or {}), variables)
         resolve = partial(operator_path, variables)
         if term == "certificates":
             outputs = {alias: read(f"fluent_bit_{alias}") for alias in ca_files.COPY_NAMES}
             return ca_files.read_certificates(outputs, resolve)
         return _LISTS[term](Access(read, resolve, from_controller=is_controller(variables, query_host)))
-
-
-def _find_shared_search(alias: str, hosts: Sequence[str], variables: Mapping[str, Any]) -> dict[str, Any]:
-    hostvars = variables["hostvars"]
-    resolve = partial(operator_path, variables)
-
-    def read(host: str, name: str) -> Any:
-        is_set = host in hostvars and name in hostvars[host]
-        return read_variable(hostvars[host], name) if is_set else None
-
-    searches = [Access(partial(read, host), resolve).find_search(alias) for host in hosts]
-    targets = {(search.get("url"), search.get("tenant"), search.get("query")) for search in searches}
-    if len(targets) != 1:
-        raise LogsError(f"The hosts have no common {alias} backend.")
-    return searches[0]

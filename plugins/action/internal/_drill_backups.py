@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.filter.stores import store
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.backups import observe_backups
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan import values as plan_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
@@ -36,7 +37,7 @@ class ActionModule(Action):
         """Run the task."""
         super().run(tmp, task_vars)
         options, task_vars = self.validate_argument_spec(argument_spec=SPEC)[1], task_vars or {}
-        settings = Settings(**options["settings"], hostvars=task_vars["hostvars"])
+        settings = plan_values.read_settings(options["settings"], task_vars["hostvars"])
         given = to_plain(options["variables"])
         try:
             recovery = {name: given[name] or None for name in ("store", "other_stores", "age_identity")}

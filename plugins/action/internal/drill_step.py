@@ -5,18 +5,21 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from datetime import datetime, timezone
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps, subjects
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kit_key import provide_key
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import (
     Code,
     Progress,
@@ -26,9 +29,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedu
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunModule, RunningPart
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Json, Settings, check
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Json, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import marker_search
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import explain_missing_search
 
 SPEC: dict[str, Json] = {
     "settings": {"type": "dict", "required": True},
@@ -49,10 +55,14 @@ class ActionModule(Action):
         """Run the task."""
         super().run(tmp, task_vars)
         options, variables = self.validate_argument_spec(SPEC, required_if=REQUIRED_IF)[1], task_vars or {}
-        settings = Settings(**options["settings"], hostvars=variables["hostvars"])
         result: Json = {"changed": False}
         try:
+            settings = read_settings(options["settings"], variables["hostvars"])
             if options["phase"] == "check":
+                if "logs" in settings.scope and not (settings.logs_primary and settings.logs_secondary):
+                    settings = replace(
+                        settings, logs_problem=_explain_backends(settings, options["settings"], variables)
+                    )
                 checked = check(settings, datetime.now(timezone.utc))
                 return {**checked, "signature": self._provide_kit_key(settings, variables)}
             if options["phase"] == "conclude":
@@ -78,11 +88,16 @@ class ActionModule(Action):
             return {}
 
     def _run_module(self, variables: Json, task_result: Json, name: str, options: Json, check_mode: bool) -> Json:
+        arguments = {key: value for key, value in options.items() if value is not None}
+        if name == "log_marker_info":
+            return _search_marker(arguments)
         task_check_mode = self._task.check_mode
         self._task.check_mode = task_check_mode or check_mode
         try:
-            arguments = {key: value for key, value in options.items() if value is not None}
             result: Json = self._execute_module(f"custodes.security_dr.{name}", arguments, task_vars=variables)
+        except AnsibleError as error:
+            # An unreachable host fails only its own steps.
+            return {"failed": True, "msg": f"Cannot run a module on the host: {error}"}
         finally:
             self._task.check_mode = task_check_mode
         task_result["changed"] |= bool(result.get("changed")) and not check_mode
@@ -91,16 +106,31 @@ class ActionModule(Action):
         return result
 
 
+def _explain_backends(settings: Settings, values: Json, variables: Json) -> str:
+    aliases = [alias for alias in ("primary", "secondary") if not getattr(settings, f"logs_{alias}")]
+    return explain_missing_search(aliases, settings.logs_hosts, values.get("plan") or {}, variables)
+
+
+def _search_marker(arguments: Json) -> Json:
+    secrets = [backend.get(name) for backend in arguments["backends"] for name in ("password", "token")]
+    try:
+        result = marker_search.search_marker(validate_options("the search", marker_search.SPEC, arguments))
+    except CustodesError as error:
+        result = {"failed": True, "msg": str(error)}
+    return mask_result(result, {"backends": arguments["backends"]}, secrets)
+
+
 def _advance(drill: Drill, settings: Settings, options: Json, run_module: RunModule) -> Json:
     name, phase = options["part"], options["phase"]
     drill_id, result = drill.read_part()
     saved = result.get("progress", {"drill_id": drill_id, "dry_run": settings.mode != "drill" or drill.check_mode})
-    part = RunningPart(name, settings, Progress(**saved), result, run_module)
+    part = RunningPart(name, settings, Progress(**saved), result, run_module, is_check_mode=drill.check_mode)
     try:
         if phase == "step":
             step = options["step"]
             fields = {key: step[key] for key in Step._fields if key in step}
-            return steps.run(part, Step(**{**fields, "code": Code[step["code"]]}), options["outcome"])
+            values = steps.run(part, Step(**{**fields, "code": Code[step["code"]]}), options["outcome"])
+            return {**values, "unfit_hosts": part.progress.unfit_hosts}
         if phase == "start":
             steps.observe(part)
             title, description = describe(name, settings)
@@ -108,6 +138,8 @@ def _advance(drill: Drill, settings: Settings, options: Json, run_module: RunMod
             now = datetime.now(timezone.utc)
             drill.start_part(name, title, {"description": description, "maximum": maximum, "unit": "s"}, now)
         part.progress.ended = phase == "end"
+        if part.progress.ended and not part.progress.skipped:
+            subjects.record_verdicts(part)
         following, dry_run = decide(name, settings, part.progress), part.progress.dry_run
         return {
             "steps": [{**s._asdict(), "code": s.code.name, "name": s.code.value, "dry_run": dry_run} for s in following]

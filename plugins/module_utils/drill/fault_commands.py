@@ -18,6 +18,7 @@ from ..base.hiding.command_output import hide_in_output
 from ..base.hiding.redaction import describe_command
 from ..base.text import shorten_output
 
+FAULT_TYPES = ("unreachable", "systemd_unit", "kubernetes", "commands")
 TIMEOUT = 120
 """Seconds that one command may run."""
 REPAIR_FIRST = "This check must succeed before a drill. Repair the service, then run the drill again."

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -13,7 +14,9 @@ from ..base.disk.files import explain, read_regular
 from ..base.errors import FileError
 from ..base.text_files import decode_certificates
 from ..base.untrusted import MAX_BYTES
-from .settings import FAULT_TYPES, Json, Settings
+from ..net.addresses import split_host_port
+from .fault_commands import FAULT_TYPES
+from .settings import Json, Settings
 
 _DELAYED_LOGS = [
     {"alertname": "LogPipeline(Down|Retrying)", "name": "primary"},
@@ -84,8 +87,13 @@ def _stop_condition(part: str, settings: Settings) -> Json:
 def _instances(part: str, settings: Settings) -> list[str]:
     fault = settings.fault(part)
     # The host of a Kubernetes fault only runs kubectl.
-    hosts = [] if "kubernetes" in fault else [fault["host"]]
+    hosts = [] if "kubernetes" in fault else settings.list_fault_hosts(part)
     if part == "host_detection":
-        hosts.append(settings.host_detection_host)
+        hosts += settings.list_hosts(part)
     backend = urlsplit(settings.logs_primary.get("url", "")).hostname if part == "logs" else ""
-    return [backend or "", *hosts, *(settings.of_host(host, "ansible_host") for host in hosts)]
+    instances = [backend or "", *hosts, *(settings.of_host(host, "ansible_host") for host in hosts)]
+    for address in fault.get("unreachable", ()):
+        # The module reports an invalid address.
+        with suppress(ValueError):
+            instances.append(split_host_port(address)[0])
+    return list(dict.fromkeys(instances))

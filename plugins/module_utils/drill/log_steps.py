@@ -9,13 +9,10 @@ limit. A pipeline drops a line only after its last retry, so a shorter outage wo
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Optional
-
 from ..base.errors import DrillError
 from . import results
 from .procedure import Code, Step
-from .running_part import RunningPart
+from .running_part import RunningPart, StepTable
 from .settings import Json
 
 _ROLLBACK_SECONDS = 20
@@ -24,32 +21,28 @@ _BACKOFF_FACTOR = 3
 """The next retry of a pipeline that loses nothing can be this many times as far away as the outage was long."""
 
 
-def _find_line(part: RunningPart, step: Step, outcome: Json) -> None:
-    settings, progress = part.settings, part.progress
-    if outcome.get("changed") and "marker" not in outcome:
+def _log_line(part: RunningPart, step: Step, _outcome: Json) -> None:
+    settings, called_at = part.settings, part.clock()
+    logged = part.call("log_marker", file=settings.logs_marker_file or None)
+    if "marker" not in logged:
         # In check mode, the host responds without logging a line.
         return
-    if "marker" not in outcome:
-        raise DrillError(
-            f"Cannot log a line on {step.host}: the host is unreachable. Repair the host, or remove it from "
-            "dr_drill_logs_hosts."
-        )
-    if lossy := outcome.get("lossy_outputs"):
+    # The host's clock may be wrong, but it has logged the line during the call.
+    since = min(max(logged["time"], called_at), part.clock())
+    if lossy := logged.get("lossy_outputs"):
         # The output may send to another backend than the primary one, so only the outage decides the verdict.
         finding = (
             f"Fluent Bit on {step.host} drops lines after at most three retries of these outputs: "
             f"{', '.join(lossy):.500}. Set their retry_limit to no_limits."
         )
         part.record({"findings": [finding]})
-    # The line was logged after the end of the previous step.
-    line = {"item": step.host, "marker": outcome["marker"], "since": max(progress.done.values(), default=None)}
-    backends = [settings.logs_secondary, *([settings.logs_primary] if progress.dry_run else [])]
-    found = _search_logs(part, line, backends, settings.logs_objective)
-    progress.lines.append(line)
-    if not progress.dry_run:
-        result = results.logs_result([line], [found], settings.logs_secondary["name"])
-        slowest = max(result["measured"], part.result.get("measured") or 0)
-        part.record({**result, "measured": slowest})
+    line = part.progress.lines[step.host] = {"item": step.host, "marker": logged["marker"], "since": since}
+    if part.progress.dry_run:
+        _search_logs(part, line, [settings.logs_secondary, settings.logs_primary], settings.logs_objective)
+        part.note(step.subject, f"{line['marker']} is in both backends")
+        return
+    found = _search_logs(part, line, [settings.logs_secondary], settings.logs_objective)
+    part.add_result(step.subject, results.logs_result([line], [found], settings.logs_secondary["name"]))
 
 
 def _hold_fault(part: RunningPart, _step: Step, _outcome: Json) -> None:
@@ -69,28 +62,41 @@ def _hold_fault(part: RunningPart, _step: Step, _outcome: Json) -> None:
         part.record({"evidence": [f"the rollback was requested {seconds:.0f} s after the last line"]})
 
 
-def _await_backlog(part: RunningPart, _step: Step, _outcome: Json) -> None:
-    settings, lines = part.settings, part.progress.lines
-    wait = settings.logs_backlog_wait + _BACKOFF_FACTOR * settings.logs_outage
-    found = []
-    for line in lines:
-        try:
-            found.append(_search_logs(part, line, [settings.logs_primary], wait))
-        except DrillError as error:
-            raise DrillError(
-                f"Cannot find the line that {line['item']} logged during the outage: {error} Check the shipper's "
-                "retries. Fluent Bit drops lines after one retry, unless its output sets retry_limit to no_limits."
-            ) from error
-    result = results.logs_result(lines, found, settings.logs_primary["name"])
-    part.record({"measurements": {"backlog_seconds": result["measured"]}, "evidence": result["evidence"]})
+def _check_outage(part: RunningPart, step: Step, _outcome: Json) -> None:
+    line, primary = part.progress.lines[step.host], part.settings.logs_primary
+    options = {"marker": line["marker"], "since": line["since"], "backends": [primary], "wait": 0}
+    if part.call("log_marker_info", **options, required=False)["backends"][primary["name"]]["found"]:
+        raise DrillError(
+            f"The fault is not real: {primary['name']} has received the line during the outage. The host reaches that "
+            "backend in a way that the fault does not affect. Correct dr_drill_logs_fault, or rehearse again."
+        )
+
+
+def _await_backlog(part: RunningPart, step: Step, _outcome: Json) -> None:
+    settings, line = part.settings, part.progress.lines[step.host]
+    limit = settings.logs_backlog_wait + _BACKOFF_FACTOR * settings.logs_outage
+    # All hosts have been catching up since the rollback.
+    wait = max(0, limit - (part.clock() - part.progress.done[Code.ROLL_BACK.name]))
+    try:
+        found = _search_logs(part, line, [settings.logs_primary], round(wait))
+    except DrillError as error:
+        raise DrillError(
+            f"Cannot find the line that {step.host} logged during the outage: {error} Check the shipper's "
+            "retries. Fluent Bit drops lines after one retry, unless its output sets retry_limit to no_limits."
+        ) from error
+    result = results.logs_result([line], [found], settings.logs_primary["name"])
+    slowest = max(result["measured"], part.result.get("measurements", {}).get("backlog_seconds", 0))
+    part.record({"measurements": {"backlog_seconds": slowest}})
+    part.note(step.subject, f"in {settings.logs_primary['name']} after {result['measured']:g} s")
 
 
 def _search_logs(part: RunningPart, line: Json, backends: list[Json], wait: int) -> Json:
     return part.call("log_marker_info", marker=line["marker"], since=line["since"], backends=backends, wait=wait)
 
 
-STEPS: dict[Code, Callable[[RunningPart, Step, Json], Optional[Json]]] = {
-    Code.LOG_LINE: _find_line,
+STEPS: StepTable = {
+    Code.LOG_LINE: _log_line,
     Code.HOLD_FAULT: _hold_fault,
+    Code.CHECK_OUTAGE: _check_outage,
     Code.AWAIT_BACKLOG: _await_backlog,
 }

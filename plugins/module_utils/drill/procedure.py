@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any, NamedTuple
 
+from ..base.hiding.redaction import hide_url
 from .settings import Json, Settings
 
 DESCRIPTIONS = {
@@ -53,9 +54,10 @@ class Code(Enum):
     ENSURE_ROLLED_BACK = "Make sure that the fault is rolled back"
     LOG_LINE = "Log a unique line on the host"
     HOLD_FAULT = "Hold the fault for dr_drill_logs_outage, except in a rehearsal"
-    AWAIT_BACKLOG = "Wait until the primary backend has received the missed lines"
+    CHECK_OUTAGE = "Check that the fault has kept the line from the primary backend"
+    AWAIT_BACKLOG = "Wait until the primary backend has received the missed line"
     CHECK_CERT_MANAGER = "Check that cert-manager can renew the certificate"
-    FIND_RENEWAL = "Check that the host has the program that renews the certificate"
+    CHECK_RENEWAL = "Check the program and the schedule that renew the host's certificate"
     CHECK_ENDPOINTS = "Check that every endpoint has a valid certificate"
     RENEW_WITHOUT_CA = "Check that the renewal fails while the CA is down"
     RENEW = "Renew the certificate"
@@ -64,8 +66,10 @@ class Code(Enum):
     AWAIT_TEST_ALERT = "Wait until DR_DRILL_TEST reaches the receiver"
     AWAIT_ACKNOWLEDGEMENT = "Wait until a person acknowledges DR_DRILL_TEST"
     RESOLVE_ALERT = "Resolve DR_DRILL_TEST"
+    CHECK_SCANNER = "Check that the scanner's timer runs, and that the host is not blind"
     START_MINER = "Start the simulated miner"
     SCAN = "Scan the host without waiting for the next scheduled scan"
+    AWAIT_SCAN = "Wait for a scan that reports the simulated miner"
     AWAIT_MINER_ALERT = "Wait until the alert reaches the emergency receiver"
     REMOVE_MINER = "Remove the simulated miner"
     SCAN_AGAIN = "Scan the host again to resolve its alert"
@@ -94,13 +98,20 @@ class Code(Enum):
     FIND_DATABASES = "Select the hosts with an open database"
 
 
+CLEANUP = (Code.ROLL_BACK, Code.ENSURE_ROLLED_BACK, Code.RESOLVE_ALERT, Code.REMOVE_MINER, Code.SCAN_AGAIN)
+"""These steps also run for a subject that has failed."""
+
+
 class Step(NamedTuple):
     """A step for the playbook. Ansible prints it, so it contains no secret.
 
     Attributes:
         tasks: the role's task file. ``step`` runs on the controller, and the other files touch `host`.
+            ``on_host`` lets the step itself call modules there.
         state: the state for the drill_fault module, or the step that PREPARE_MOVE prepares.
         entry_points: the steps of the role vault_recovery.
+        subject: the host or the server whose verdict the step decides. Without one, a failure ends the part.
+        number: the position of the subject among those of the part.
     """
 
     code: Code
@@ -109,6 +120,8 @@ class Step(NamedTuple):
     become: Any = True
     state: str = ""
     entry_points: Sequence[str] = ()
+    subject: str = ""
+    number: int = 0
 
 
 @dataclass
@@ -120,9 +133,14 @@ class Progress:
         skipped: whether the part must not run.
         ended: whether the steps have completed or failed, so that only the cleanup is left.
         done: the end of each completed step, by the name of its code.
-        lines: the host (``item``), ``marker`` and start (``since``) of each logged line.
-        certificates: the certificates of the endpoints while the CA is down.
-        failed_renewal: the ``rc`` or the ``problem`` of the renewal while the CA is down.
+        notes, failures: the evidence of each subject, and the reason of each subject that has failed.
+        unfit_hosts: the hosts that have failed their first check. Nothing is changed on them.
+        faults: by host, the ``fault`` and any ``rollback_failure``.
+        lines: by host, its name (``item``), and the ``marker`` and the time (``since``) of its logged line.
+        certificates: by endpoint, the fingerprint of its certificate while the CA is down.
+        agent_hosts: the hosts on which a running agent renews the certificate.
+        failed_renewals: by subject, the ``rc`` or the ``problem`` of the renewal while the CA is down.
+        scanners, miners: by host, the answers about its scanner and its simulated miner.
         scan: what the host scan printed about the miner and its delivery.
         has_leftovers: whether a killed drill may have left data on the DR cluster.
         drill_clusters: the IDs of the clusters that a drill has created on the DR hosts.
@@ -135,10 +153,19 @@ class Progress:
     skipped: bool = False
     ended: bool = False
     done: dict[str, float] = field(default_factory=dict)
-    lines: list[Json] = field(default_factory=list)
-    certificates: list[Json] = field(default_factory=list)
-    failed_renewal: Json = field(default_factory=dict)
+    last_step_ended_at: float = 0.0
+    notes: dict[str, list[str]] = field(default_factory=dict)
+    failures: dict[str, str] = field(default_factory=dict)
+    unfit_hosts: list[str] = field(default_factory=list)
+    faults: dict[str, Json] = field(default_factory=dict)
+    lines: dict[str, Json] = field(default_factory=dict)
+    certificates: dict[str, str] = field(default_factory=dict)
+    agent_hosts: list[str] = field(default_factory=list)
+    failed_renewals: dict[str, Json] = field(default_factory=dict)
+    renewal_started_at: float = 0.0
     alert_sent_at: float = 0.0
+    scanners: dict[str, Json] = field(default_factory=dict)
+    miners: dict[str, Json] = field(default_factory=dict)
     scan: str = ""
     has_leftovers: bool = False
     connection_attempts: int = 0
@@ -153,6 +180,8 @@ def describe(part: str, settings: Settings) -> tuple[str, str]:
     title, objective = DESCRIPTIONS[part]
     if part == "vault" and not settings.has_dr_cluster:
         return title, "time until the snapshot is restored and checked on one isolated node"
+    if part == "host_detection" and settings.waits_for_scan:
+        return title, "time from the start of the scheduled scan until the alert about a simulated miner is delivered"
     return title, objective
 
 
@@ -167,42 +196,86 @@ def decide(part: str, settings: Settings, progress: Progress) -> list[Step]:
     if part == "failover":
         move = Code.PLAN_FAILOVER if progress.dry_run else Code.FAIL_OVER
         return [Step(Code.CHECK_SITES, "sites"), Step(move, "failover")]
-    checks, exercise = _steps(part, settings, progress.dry_run)
-    return checks if progress.dry_run else checks + exercise
+    return list(_PARTS[part](settings, progress.dry_run))
 
 
-def _steps(part: str, settings: Settings, dry_run: bool) -> tuple[list[Step], list[Step]]:
-    """Return the steps that a rehearsal runs too, and the steps that follow them in a drill."""
-    roll_back = _fault(Code.ROLL_BACK, part, settings)
-    inject = [
-        _fault(code, part, settings)
-        for code in ([Code.CHECK_FAULT] if dry_run else [Code.ROLL_BACK_EARLIER, Code.INJECT])
-    ]
-    if part == "logs":
-        # One host after another. With a common start, the last host's time would include the time of all others.
-        lines = [
-            Step(Code.LOG_LINE, "log_line", host, settings.of_host(host, "ansible_become", True))
-            for host in settings.logs_hosts
-        ]
-        return [*inject, *lines, Step(Code.HOLD_FAULT)], [roll_back, Step(Code.AWAIT_BACKLOG)]
-    if part == "certificates":
-        renew, endpoints = settings.certificates_renew, Step(Code.CHECK_ENDPOINTS)
-        if "certificate" in renew:
-            check, renewal = Step(Code.CHECK_CERT_MANAGER), Step(Code.RENEW)
-        else:
-            renewal = Step(Code.RENEW, "command", renew["host"], renew.get("become", True))
-            check = renewal._replace(code=Code.FIND_RENEWAL, tasks="find_renewal")
-        # Some renewal commands delete the certificate or its key before they contact the CA.
-        without_ca = [renewal._replace(code=Code.RENEW_WITHOUT_CA), endpoints]
-        return [check, *inject, endpoints], [*without_ca, roll_back, renewal, Step(Code.AWAIT_CERTIFICATE)]
-    if part == "alerting":
-        acknowledge = [Step(Code.AWAIT_ACKNOWLEDGEMENT)] if settings.alerting_acknowledged else []
-        return [Step(Code.CHECK_RECEIVER), Step(Code.SEND_ALERT)], [Step(Code.AWAIT_TEST_ALERT), *acknowledge]
-    if part == "host_detection":
-        intrude = [_on_target(Code.START_MINER, "miner", settings), _on_target(Code.SCAN, "command", settings)]
-        return [Step(Code.CHECK_RECEIVER), *inject], [*intrude, Step(Code.AWAIT_MINER_ALERT)]
-    checks = [Step(Code.CHECK_RECEIVER), Step(Code.CHECK_NO_EARLIER_ALERT)]
-    return checks + inject, [Step(Code.AWAIT_PROMETHEUS_ALERT)]
+def _logs(settings: Settings, dry_run: bool) -> Iterator[Step]:
+    yield from _inject("logs", settings, dry_run)
+    yield from _for_each_host(Code.LOG_LINE, "on_host", "logs", settings)
+    yield Step(Code.HOLD_FAULT)
+    if not dry_run:
+        yield from _for_each_host(Code.CHECK_OUTAGE, "step", "logs", settings)
+        yield from _for_each_fault_host(Code.ROLL_BACK, "logs", settings)
+        yield from _for_each_host(Code.AWAIT_BACKLOG, "step", "logs", settings)
+
+
+def _certificates(settings: Settings, dry_run: bool) -> Iterator[Step]:
+    certificate = settings.certificates_renew.get("certificate")
+    if certificate:
+        yield Step(Code.CHECK_CERT_MANAGER)
+        renewals = [Step(Code.RENEW, subject=f"{certificate['namespace']}/{certificate['name']}")]
+    else:
+        yield from _for_each_host(Code.CHECK_RENEWAL, "on_host", "certificates", settings)
+        on_hosts = _for_each_host(Code.RENEW, "command", "certificates", settings)
+        renewals = [step for step in on_hosts if step.host in settings.renewal_commands]
+    yield from _inject("certificates", settings, dry_run)
+    yield Step(Code.CHECK_ENDPOINTS)
+    if dry_run:
+        return
+    yield from (renewal._replace(code=Code.RENEW_WITHOUT_CA) for renewal in renewals)
+    # Some renewal commands delete the certificate or its key before they contact the CA.
+    yield Step(Code.CHECK_ENDPOINTS)
+    yield from _for_each_fault_host(Code.ROLL_BACK, "certificates", settings)
+    for renewal in renewals:
+        yield renewal
+        yield renewal._replace(code=Code.AWAIT_CERTIFICATE, tasks="step")
+
+
+def _alerting(settings: Settings, dry_run: bool) -> Iterator[Step]:
+    yield Step(Code.CHECK_RECEIVER)
+    for send in _for_each_alertmanager(Code.SEND_ALERT, settings):
+        yield send
+        if dry_run:
+            continue
+        yield send._replace(code=Code.AWAIT_TEST_ALERT)
+        if settings.alerting_acknowledged and send.number == 0:
+            yield send._replace(code=Code.AWAIT_ACKNOWLEDGEMENT)
+
+
+def _host_detection(settings: Settings, dry_run: bool) -> Iterator[Step]:
+    if settings.queries_emergency_receiver:
+        yield Step(Code.CHECK_RECEIVER)
+    yield from _for_each_host(Code.CHECK_SCANNER, "on_host", "host_detection", settings)
+    yield from _inject("host_detection", settings, dry_run)
+    if dry_run:
+        return
+    starts = _for_each_host(Code.START_MINER, "on_host", "host_detection", settings)
+    if settings.waits_for_scan:
+        # The timers of all hosts run meanwhile.
+        yield from starts
+    for start in starts:
+        if not settings.waits_for_scan:
+            yield start
+            yield start._replace(code=Code.SCAN, tasks="command")
+        yield start._replace(code=Code.AWAIT_SCAN)
+        yield start._replace(code=Code.AWAIT_MINER_ALERT, tasks="step")
+
+
+def _monitoring(settings: Settings, dry_run: bool) -> Iterator[Step]:
+    yield Step(Code.CHECK_RECEIVER)
+    yield Step(Code.CHECK_NO_EARLIER_ALERT)
+    yield from _inject("monitoring", settings, dry_run)
+    if not dry_run:
+        yield Step(Code.AWAIT_PROMETHEUS_ALERT, subject=settings.describe_stopped_prometheus())
+
+
+_PARTS = {
+    "logs": _logs,
+    "certificates": _certificates,
+    "alerting": _alerting,
+    "host_detection": _host_detection,
+    "monitoring": _monitoring,
+}
 
 
 def _vault(progress: Progress) -> Iterator[Step]:
@@ -222,14 +295,15 @@ def _vault(progress: Progress) -> Iterator[Step]:
 def _cleanup(part: str, settings: Settings, progress: Progress) -> Iterator[Step]:
     if progress.dry_run:
         return
-    if settings.fault(part):
-        yield _fault(Code.ENSURE_ROLLED_BACK, part, settings)
+    yield from _for_each_fault_host(Code.ENSURE_ROLLED_BACK, part, settings)
     if part == "alerting":
-        yield Step(Code.RESOLVE_ALERT)
-    if part == "host_detection" and Code.INJECT.name in progress.done:
-        yield _on_target(Code.REMOVE_MINER, "remove_miner", settings)
-        # Otherwise, the alert would fire until the next scheduled scan, and the next part would take it for real.
-        yield _on_target(Code.SCAN_AGAIN, "command", settings)
+        yield from _for_each_alertmanager(Code.RESOLVE_ALERT, settings)
+    if part == "host_detection":
+        for removal in _for_each_host(Code.REMOVE_MINER, "on_host", part, settings):
+            if removal.host in progress.miners:
+                yield removal
+                # Otherwise, the alert would fire until the next scan, and the next part would take it for real.
+                yield removal._replace(code=Code.SCAN_AGAIN, tasks="command")
     if part == "vault" and Code.CHECK_ISOLATION.name in progress.done:
         yield Step(Code.DELETE_SNAPSHOTS)
         # If the plan did not find the nodes empty, their data does not belong to this drill.
@@ -241,11 +315,28 @@ def _cleanup(part: str, settings: Settings, progress: Progress) -> Iterator[Step
         yield from (Step(Code.FINISH_FAILOVER, "failover"), Step(Code.FAIL_BACK, "failover"))
 
 
-def _fault(code: Code, part: str, settings: Settings) -> Step:
+def _inject(part: str, settings: Settings, dry_run: bool) -> Iterator[Step]:
+    for code in [Code.CHECK_FAULT] if dry_run else [Code.ROLL_BACK_EARLIER, Code.INJECT]:
+        yield from _for_each_fault_host(code, part, settings)
+
+
+def _for_each_fault_host(code: Code, part: str, settings: Settings) -> list[Step]:
     fault = settings.fault(part)
     state = "injected" if code in (Code.CHECK_FAULT, Code.INJECT) else "rolled_back"
-    return Step(code, "fault", fault.get("host", ""), fault.get("become", True), state)
+    become = fault.get("become", True)
+    # A fault with a host of its own affects all subjects.
+    is_shared = "host" in fault
+    hosts = settings.list_fault_hosts(part)
+    return [Step(code, "fault", host, become, state, subject="" if is_shared else host) for host in hosts]
 
 
-def _on_target(code: Code, tasks: str, settings: Settings) -> Step:
-    return Step(code, tasks, settings.host_detection_host, settings.host_detection_fault.get("become", True))
+def _for_each_host(code: Code, tasks: str, part: str, settings: Settings) -> list[Step]:
+    hosts = settings.list_hosts(part)
+    return [
+        Step(code, tasks, host, settings.get_become(part, host), subject=host, number=number)
+        for number, host in enumerate(hosts)
+    ]
+
+
+def _for_each_alertmanager(code: Code, settings: Settings) -> list[Step]:
+    return [Step(code, subject=hide_url(url), number=number) for number, url in enumerate(settings.alertmanagers)]

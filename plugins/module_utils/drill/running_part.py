@@ -8,15 +8,22 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Optional
 
 from ..base.errors import DrillError
+from ..base.hiding.command_output import hide_in_output
 from .part import Result, merge, result_from_failure
-from .procedure import Progress
+from .procedure import Code, Progress, Step
 from .settings import Json, Settings
 
+_MAX_SUBJECT_REASON = 2000
+
 RunModule = Callable[[str, Json, bool], Json]
-"""Run a module of the collection on the controller, with its options and optionally in check mode."""
+"""Run a module of the collection with its options, optionally in check mode.
+
+It runs on the step's host if the step's tasks are ``on_host``, and else on the controller. Logs are always searched
+from the controller.
+"""
 
 
 @dataclass
@@ -30,6 +37,12 @@ class RunningPart:
     run_module: RunModule
     clock: Callable[[], float] = time.time
     sleep: Callable[[float], None] = time.sleep
+    is_check_mode: bool = False
+
+    @property
+    def must_end(self) -> bool:
+        """Whether the stop condition or a failed rollback forbids any further step."""
+        return "stop_reason" in self.result or "rollback_failure" in self.result
 
     def attempt(self, module: str, *, check_mode: bool = False, **options: Any) -> Json:
         """Return the result of a module, even if it fails."""
@@ -42,6 +55,43 @@ class RunningPart:
     def record(self, values: Mapping[str, Any]) -> None:
         """Add values to the result of the part."""
         self.result = merge(self.result, values)
+
+    def ask_host(self, step: str, request: Json) -> Json:
+        """Return the answer of the module _drill_host. Raises DrillError."""
+        return dict(self.call("_drill_host", step=step, request=request)["answer"])
+
+    def measure(self, seconds: float) -> None:
+        """Add the time of one subject. The slowest one counts."""
+        self.record({"measured": max(seconds, self.result.get("measured") or 0)})
+
+    def note(self, subject: str, evidence: str) -> None:
+        """Add to the evidence for the verdict of a host, an endpoint or a server."""
+        self.progress.notes.setdefault(subject, []).append(evidence)
+
+    def add_result(self, subject: str, result: Result) -> None:
+        """Add the time and the evidence of a subject, from a function of results.py."""
+        self.measure(result["measured"])
+        for evidence in result["evidence"]:
+            self.note(subject, evidence.removeprefix(f"{subject}: "))
+
+    def fail(self, subject: str, reason: str) -> None:
+        """Let a subject fail. Its first reason stays."""
+        self.progress.failures.setdefault(subject, f"{reason:.{_MAX_SUBJECT_REASON}}")
+
+    def describe_failure(self, subject: str) -> str:
+        """Return the reason of a subject that has failed, with its name."""
+        return f"{subject}: {self.progress.failures[subject]}"
+
+
+StepTable = dict[Code, Callable[[RunningPart, Step, Json], Optional[Json]]]
+"""The function of each step. It gets the result of the step's task on the host, and raises DrillError."""
+
+
+def require_exit_zero(subject: str, step: Step, outcome: Json, options: Json) -> None:
+    """Raise DrillError unless the command of a step has succeeded. `options` has the secrets to hide."""
+    if outcome.get("rc") != 0:
+        output = hide_in_output(str(outcome.get("stderr") or outcome.get("msg")), options)
+        raise DrillError(f"{subject} failed on {step.host} with status {outcome.get('rc', 'none')}: {output}")
 
 
 def require_success(result: Json) -> Json:

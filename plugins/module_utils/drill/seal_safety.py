@@ -30,7 +30,7 @@ def make_refusal(server: str, reason: str) -> DrillError:
     """Return the error for a fault that can stop `server`, which is not known to unseal itself."""
     return DrillError(
         f"The fault can stop or restart {server}, and {reason.rstrip('.')}. The server could stay sealed after the "
-        "rollback. Use a fault of the type commands that blocks the server's port with a firewall rule or a "
-        "NetworkPolicy, and leaves the server running (docs/guides/drills.md#vault-as-the-ca). A drill stops only a "
+        "rollback. Use a fault of the type unreachable, or commands that apply a NetworkPolicy. Both leave "
+        "the server running (docs/guides/drills.md#vault-as-the-ca). A drill stops only a "
         "server whose auto-unseal it can confirm."
     )

@@ -1,22 +1,19 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The settings of a drill, and the checks that run before it starts."""
+"""The settings of a drill, and the parts and the hosts that follow from them."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from datetime import datetime, timezone
-from typing import Any
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any, Optional
 
-from ..base.errors import DrillError
 from ..base.host.user import user_name
-from ..base.times import normalize_time, parse_exact_time
-from ..net.addresses import normalize_address
-from ..vault.catalog.request import LATEST
-from ..vault_api.nodes.addresses import spelled_as
+from ..net.addresses import format_host_port, normalize_address
+from .estate import Estate
 
 Json = dict[str, Any]
 
@@ -33,8 +30,9 @@ _REQUIRED = {
 _REQUIRED_BY_DR_CLUSTER = ["vault_hosts", "vault_unreachable", "vault_recovery_canaries"]
 PARTS = list(_REQUIRED)
 _DEFAULT_PARTS = [part for part in PARTS if part != "failover"]
-_STOP_NOTHING = ("vault", "alerting")
-FAULT_TYPES = ("systemd_unit", "kubernetes", "commands")
+STOP_NOTHING = ("vault", "alerting")
+_DEFAULT_SCAN = ["systemctl", "start", "custodes-detection.service"]
+_LOAD_PLAN = "its entry in drill.yml, loaded with -e @drill.yml"
 
 
 @dataclass(frozen=True)
@@ -45,6 +43,10 @@ class Settings:
         vault_connection: the TLS options of the modules that query the DR nodes.
         production_hosts: the hosts of both sites.
         hostvars: the variables of each host.
+        estate: the fields of `Estate`.
+        logs_problem: the reason why the log backends do not follow from Fluent Bit's outputs.
+        planned_parts, host_detection_hosts, host_detection_by_timer: values that only dr_drill_plan has.
+        started_parts: with a plan, the result that `list_started_parts` had without it.
     """
 
     parts: Sequence[str]
@@ -104,6 +106,19 @@ class Settings:
     production_hosts: Sequence[str]
     has_second_site: bool
     hostvars: Mapping[str, Mapping[str, Any]]
+    logs_marker_file: str = ""
+    host_detection_directory: str = "/var/tmp"  # noqa: S108 - the miner gets a directory of its own in it
+    estate: Json = field(default_factory=dict)
+    logs_problem: str = ""
+    planned_parts: Sequence[str] = ()
+    host_detection_hosts: Sequence[str] = ()
+    host_detection_by_timer: bool = False
+    started_parts: Optional[Sequence[str]] = None
+
+    @cached_property
+    def found(self) -> Estate:
+        """The result of the search of the hosts."""
+        return Estate(**self.estate)
 
     @property
     def operator_name(self) -> str:
@@ -117,12 +132,22 @@ class Settings:
 
     @property
     def wanted_parts(self) -> list[str]:
-        """The parts that the user has named or has begun to configure. The failover joins only by its name."""
+        """The parts that the user has named or has begun to configure, and those of the plan that lack nothing.
+
+        The failover joins only by its name.
+        """
         parts = [*self.parts, *({"failover"} & set(self.tags) - set(self.parts))]
         has_own_list = list(self.parts) != _DEFAULT_PARTS or self.of_host("localhost", "dr_drill_parts")
         if has_own_list:
             return parts
-        return [part for part in parts if part in self.tags or self._has_own_setting(part)]
+        planned = [part for part in self.planned_parts if not self.list_missing(part)]
+        return [part for part in parts if part in (*self.tags, *self.list_started_parts(), *planned)]
+
+    def list_started_parts(self) -> Sequence[str]:
+        """Return the parts that the user has begun to configure."""
+        if self.started_parts is not None:
+            return self.started_parts
+        return [part for part in PARTS if self._has_own_setting(part)]
 
     @property
     def scope(self) -> list[str]:
@@ -131,9 +156,15 @@ class Settings:
 
     @property
     def not_drilled(self) -> dict[str, list[str]]:
-        """The missing variables of each part that is left out and not configured."""
-        missing = {part: self.list_missing(part) for part in _DEFAULT_PARTS if part not in self.scope}
-        return {part: names for part, names in missing.items() if names}
+        """What each part lacks that is left out and not configured. The list is empty if no host has the part."""
+        left_out = [part for part in _DEFAULT_PARTS if part not in self.scope and self.list_missing(part)]
+        return {part: [] if part in self.found.absent else self.list_lacks(part) for part in left_out}
+
+    def list_lacks(self, part: str) -> list[str]:
+        """Return what a part still needs. For a part that the search has found, that is only one thing."""
+        if part in self.planned_parts or part not in self.found.found:
+            return self.list_missing(part)
+        return [self.found.lacks.get(part, _LOAD_PLAN)]
 
     @property
     def affects_production(self) -> bool:
@@ -143,7 +174,7 @@ class Settings:
     @property
     def has_stopping_part(self) -> bool:
         """Whether a drill of the selected parts would stop something."""
-        return any(part not in _STOP_NOTHING for part in self.scope)
+        return any(part not in STOP_NOTHING for part in self.scope)
 
     def list_missing(self, part: str) -> list[str]:
         """Return the full names of the variables that a part still needs."""
@@ -153,6 +184,8 @@ class Settings:
     def _list_required(self, part: str) -> list[str]:
         if part == "vault" and self.has_dr_cluster:
             return _REQUIRED_BY_DR_CLUSTER + _REQUIRED[part]
+        if part == "host_detection" and self.host_detection_hosts:
+            return []
         return _REQUIRED[part]
 
     def _has_own_setting(self, part: str) -> bool:
@@ -168,6 +201,72 @@ class Settings:
     def alertmanager_login(self) -> Json:
         """The user name and the password for Alertmanager, as module options."""
         return {key: value for key, value in self.alertmanager_options.items() if key.startswith("url_")}
+
+    def to_alertmanager(self, **options: object) -> Json:
+        """Return the options of a module that calls Alertmanager."""
+        return {**self.alertmanager_login, "ca_cert": self.alertmanager_ca_cert or None, **options}
+
+    @property
+    def has_own_scan_command(self) -> bool:
+        """Whether the operator's command replaces the installed service of the scanner."""
+        return list(self.host_detection_command) != _DEFAULT_SCAN
+
+    @property
+    def waits_for_scan(self) -> bool:
+        """Whether the scanner's own timer finds the simulated miner."""
+        return self.host_detection_by_timer and not self.has_own_scan_command and not self.host_detection_host
+
+    @property
+    def queries_emergency_receiver(self) -> bool:
+        """Whether the drill asks a receiver about the miner. The plan does not know whose webhook a scanner calls."""
+        return bool(self.host_detection_host) or self.host_detection_receiver != self.receiver
+
+    @property
+    def renewal_commands(self) -> dict[str, list[str]]:
+        """The forced renewal of each host. A command without a host is for each host with an endpoint."""
+        renew = self.certificates_renew
+        if "command" not in renew:
+            return dict(renew.get("commands", {}))
+        hosts = [renew["host"]] if "host" in renew else self._list_owners()
+        return {host: list(renew["command"]) for host in hosts}
+
+    def find_owner(self, endpoint: Json) -> str:
+        """Return the host of the inventory that serves a TLS endpoint, or ""."""
+        name = str(endpoint.get("host"))
+        return self.found.owners.get(get_address(endpoint)) or (name if name in self.found.served else "")
+
+    def _list_owners(self) -> list[str]:
+        return list(dict.fromkeys(filter(None, map(self.find_owner, self.certificates_endpoints))))
+
+    def list_hosts(self, part: str) -> list[str]:
+        """Return the hosts that get a verdict in the part logs, certificates or host_detection."""
+        if part == "logs":
+            return list(self.logs_hosts)
+        if part == "host_detection":
+            return [self.host_detection_host] if self.host_detection_host else list(self.host_detection_hosts)
+        # The nodes of Vault get their certificates from an operator, with install_vault_certificates.
+        owners = [host for host in self._list_owners() if host not in self.production_hosts]
+        return list(dict.fromkeys([*self.renewal_commands, *owners]))
+
+    def list_fault_hosts(self, part: str) -> list[str]:
+        """Return the hosts on which the fault of a part is injected."""
+        fault = self.fault(part)
+        if "host" in fault:
+            return [fault["host"]]
+        if not fault or part == "monitoring":
+            return []
+        return list(self.renewal_commands) if part == "certificates" else self.list_hosts(part)
+
+    def get_become(self, part: str, host: str) -> Any:
+        """Return whether the steps of a part run as root on a host."""
+        if part == "logs":
+            return self.of_host(host, "ansible_become", True)
+        return (self.certificates_renew if part == "certificates" else self.host_detection_fault).get("become", True)
+
+    def describe_stopped_prometheus(self) -> str:
+        """Return the name of the server that the monitoring part takes away."""
+        fault = self.monitoring_fault
+        return ", ".join(fault.get("unreachable", ())) or fault.get("kubernetes", {}).get("workload") or fault["host"]
 
     def fault(self, part: str) -> Json:
         """Return the fault of a part. It is empty if the part stops nothing."""
@@ -186,125 +285,30 @@ class Settings:
         return [normalize_address(str(self.of_host(host, "vault_api_addr") or "")) for host in hosts]
 
 
-def check(settings: Settings, now: datetime) -> Json:
-    """Return the values for the record, and the ``failover_hosts`` and ``sandbox_hosts`` if those plays must run.
-
-    Raises DrillError with every problem of the settings.
-    """
-    problems = list(_find_problems(settings, now))
-    if problems:
-        raise DrillError(f"{' '.join(problems)} The drill was not started.")
-    window = f"{settings.window['begin']} to {settings.window['end']}" if settings.affects_production else ""
-    hosts: Json = {}
-    if "failover" in settings.scope:
-        hosts["failover_hosts"] = ["localhost", *settings.production_hosts]
-    if "vault" in settings.scope and not settings.has_dr_cluster:
-        # As a list, this pattern collides with another one in the cache of Ansible, and matches no host.
-        hosts["sandbox_hosts"] = "all:localhost"
-    return {
-        "scope": settings.scope,
-        "not_drilled": settings.not_drilled,
-        "operator": settings.operator_name,
-        "window": window,
-        **hosts,
-    }
+def get_address(endpoint: Json) -> str:
+    """Return HOST:PORT of an item of dr_drill_certificates_endpoints."""
+    return format_host_port(str(endpoint.get("host")), endpoint.get("port") or 443)
 
 
-def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
-    scope = settings.scope
-    if settings.mode not in ("rehearsal", "drill"):
-        yield f"dr_drill_mode is {settings.mode}. Set it to rehearsal or drill."
-    if settings.parts and not settings.wanted_parts:
-        yield "No part is configured. Run dr-drill.yml in a recovery kit, or set vault_store (docs/guides/drills.md)."
-        return
-    if not scope or set(scope) - set(PARTS):
-        yield (
-            f"No part is selected, or a selected part does not exist: {scope}. The drill parts are {', '.join(PARTS)}. "
-            "Select them with dr_drill_parts and --tags."
-        )
-        return
-    if settings.affects_production:
-        yield from _check_approval(settings, now)
-    # Ansible's filters and loops would print the credentials.
-    nodes = settings.addresses(settings.vault_hosts) if "vault" in scope else []
-    if "@" in "".join(nodes) or re.search("://[^:]*:.*@", settings.logs_primary.get("url", "")):
-        yield (
-            "The vault_api_addr of a DR node, or the url of dr_drill_logs_primary, contains a password. "
-            "Use the options for credentials instead."
-        )
-    if "vault" in scope and settings.has_dr_cluster:
-        yield from _check_dr_cluster(settings)
-    elif "vault" in scope and settings.vault_recovery_snapshot not in ("", LATEST):
-        yield (
-            "Without hosts in the group vault_dr, the drill restores only the newest snapshot of a store. Set "
-            "vault_recovery_snapshot to latest, or set dr_drill_vault_hosts."
-        )
-    for part in scope:
-        yield from _check_part(settings, part)
+def name_endpoints(endpoints: Sequence[Json]) -> list[str]:
+    """Return the address of each endpoint, with its server name if it shares the address."""
+    addresses = list(map(get_address, endpoints))
+    return [
+        f"{address} ({endpoint.get('server_name')})" if addresses.count(address) > 1 else address
+        for address, endpoint in zip(addresses, endpoints)
+    ]
 
 
-def _check_approval(settings: Settings, now: datetime) -> Iterator[str]:
-    if not settings.environment or settings.confirm != settings.environment:
-        moves = ", and moves the production Vault to site B and back" if "failover" in settings.scope else ""
-        stopping = [part for part in settings.scope if part not in _STOP_NOTHING]
-        yield (
-            f"This drill stops services in '{settings.environment}' ({', '.join(stopping)}){moves}. Set "
-            "dr_drill_environment, and set dr_drill_confirm to the same name. To run only the checks, without stopping "
-            "a service, use dr_drill_mode=rehearsal."
-        )
-    window, minute = settings.window, f"{now.astimezone(timezone.utc):%Y-%m-%dT%H:%MZ}"
-    times = {name: parse_exact_time(normalize_time(time)) for name, time in window.items()}
-    if not all(times.values()):
-        yield "dr_drill_window has an invalid time. Use UTC times such as 2026-11-27T20:00Z."
-    elif not ("begin" in times and times["begin"] <= now.timestamp() < times.get("end", 0)):
-        yield (
-            f"The current time {minute} is outside the maintenance window {window.get('begin', '(no begin)')} to "
-            f"{window.get('end', '(no end)')}. Set dr_drill_window, in UTC."
-        )
-    if not settings.alertmanagers:
-        yield (
-            "Set dr_drill_alertmanagers. The drill queries these Alertmanager instances, and aborts if a real alert is "
-            "firing."
-        )
+def list_programs(renew: Json) -> list[str]:
+    """Return the programs, scripts and started units in dr_drill_certificates_renew. Other words can be secrets."""
+    by_host = renew["commands"] if isinstance(renew.get("commands"), Mapping) else {}
+    names = set()
+    for program, *arguments in filter(is_command, [renew.get("command"), *by_host.values()]):
+        starts_unit = program == "systemctl" and arguments[:1] in (["start"], ["restart"])
+        pattern = r"[\w@.-]+\.service" if starts_unit else r"/[\w./-]+"
+        names.update([str(program), *(word for word in map(str, arguments) if re.fullmatch(pattern, word))])
+    return sorted(names)
 
 
-def _check_dr_cluster(settings: Settings) -> Iterator[str]:
-    hosts, production = settings.vault_hosts, settings.production_hosts
-    addresses = settings.addresses(production)
-    if set(hosts) & set(production):
-        yield (
-            "dr_drill_vault_hosts contains hosts from production (group vault or vault_site_b). The drill would "
-            "destroy their data. Remove these hosts."
-        )
-    elif unknown := [host for host in (*hosts, *production) if not settings.of_host(host, "vault_api_addr")]:
-        yield f"Set vault_api_addr (https://HOST:PORT) in the inventory for {', '.join(unknown)}."
-    elif set(spelled_as(settings.addresses(hosts), addresses)) & set(addresses):
-        yield (
-            "Hosts in dr_drill_vault_hosts share addresses with production (group vault or vault_site_b). The "
-            "drill would destroy production data. Correct vault_api_addr."
-        )
-
-
-def _check_part(settings: Settings, part: str) -> Iterator[str]:
-    if names := settings.list_missing(part):
-        yield (
-            f"The {part} part needs {', '.join(names)}. Set these variables (docs/guides/drills.md), or skip the part "
-            f"with --skip-tags {part}."
-        )
-    fault = settings.fault(part)
-    if fault and (not fault.get("host") or len(fault.keys() & FAULT_TYPES) != 1):
-        yield (
-            f"dr_drill_{part}_fault needs a host and exactly one of systemd_unit, kubernetes or commands. "
-            f"Found: {', '.join(fault)}."
-        )
-    primary, secondary = settings.logs_primary, settings.logs_secondary
-    is_one_backend = "url" in primary and all(primary.get(key) == secondary.get(key) for key in ("url", "tenant"))
-    if part == "logs" and is_one_backend:
-        yield "dr_drill_logs_secondary has the url of dr_drill_logs_primary, which the drill stops. Correct the url."
-    renew = settings.certificates_renew
-    if part == "certificates" and renew and "certificate" not in renew and not {"host", "command"} <= renew.keys():
-        yield "dr_drill_certificates_renew needs either a certificate, or a host and a command."
-    if part == "failover" and not settings.has_second_site:
-        yield "The failover part needs hosts in the inventory group vault_site_b (docs/guides/second-site.md)."
-    if part == "monitoring" and not settings.monitoring_labels.get("alertname"):
-        yield "dr_drill_monitoring_labels needs an alertname."
+def is_command(value: object) -> bool:
+    return isinstance(value, list) and bool(value)

@@ -12,6 +12,7 @@ from __future__ import annotations
 import re
 import socket
 from contextlib import suppress
+from urllib.parse import urlsplit
 
 from ..base.text_files import trim_pasted
 
@@ -56,6 +57,20 @@ def normalize_server_name(name: str) -> str:
 def has_credentials(address: str) -> bool:
     """Return whether an address has a user name, a password or a query string, which may contain a token."""
     return bool(re.search(r"@|[?#].", address))
+
+
+def format_host_port(host: str, port: int) -> str:
+    """Return HOST:PORT, with an IPv6 address in brackets."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def split_host_port(address: str) -> tuple[str, int]:
+    """Return the host and the port of HOST:PORT or of an HTTP URL. Raises ValueError."""
+    parts = urlsplit(address if "://" in address else f"//{address}")
+    port = parts.port or {"http": 80, "https": 443}.get(parts.scheme)
+    if not parts.hostname or not port:
+        raise ValueError("The address has no host or no port.")
+    return parts.hostname, port
 
 
 def resolve_name(name: str) -> list[str]:

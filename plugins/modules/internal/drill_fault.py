@@ -45,6 +45,14 @@ options:
     type: str
     choices: [injected, rolled_back, undone]
     default: injected
+  unreachable:
+    description:
+      - TCP addresses that the host cannot reach during the fault, each as C(HOST:PORT). Open connections end too.
+      - The module adds a table of its own to nftables, so the host needs C(nft). It blocks the IP addresses that
+        the names have on this host when the fault begins. Containers are not affected.
+    type: list
+    elements: str
+    version_added: 1.5.0
   systemd_unit:
     description:
       - Systemd unit to stop. The rollback starts the unit again, and the units that systemd has stopped with it.
@@ -192,8 +200,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.r
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import deprecated_aliases
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import earlier, stop_condition
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault, systemd_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import (
+    FAULT_TYPES,
+    Fault,
+    systemd_fault,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kubernetes_fault import kubernetes_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.unreachable_fault import unreachable_fault
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 _COMMAND = {"type": "list", "elements": "str", "required": True}
@@ -205,6 +218,7 @@ def main() -> None:
         {
             "name": {"type": "str", "required": True},
             "state": {"type": "str", "choices": ["injected", "rolled_back", "undone"], "default": "injected"},
+            "unreachable": {"type": "list", "elements": "str"},
             "systemd_unit": {"type": "str"},
             "kubernetes": {
                 "type": "dict",
@@ -229,8 +243,8 @@ def main() -> None:
             "directory": {"type": "path", "default": str(faults.DIRECTORY), **deprecated_aliases("folder")},
         },
         vault=False,
-        mutually_exclusive=[("systemd_unit", "kubernetes", "commands")],
-        required_one_of=[("systemd_unit", "kubernetes", "commands")],
+        mutually_exclusive=[FAULT_TYPES],
+        required_one_of=[FAULT_TYPES],
     )
     if module.params["state"] == "undone":
         module.warn_of_earlier_name("The state undone is deprecated. Use rolled_back.")
@@ -261,6 +275,8 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
 
 def _from_options(options: dict[str, Any]) -> Fault:
     name = options["name"]
+    if options["unreachable"] is not None:
+        return unreachable_fault(name, options["unreachable"])
     if options["systemd_unit"]:
         return systemd_fault(name, options["systemd_unit"])
     if options["commands"]:

@@ -136,68 +136,25 @@ summary:
   sample: primary after 0.8 s, secondary not found after 30.1 s
 """
 
-import time
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.options import BACKEND_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.marker_search import (
+    SPEC,
+    search_marker,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
 def main() -> None:
     """Entry point."""
-    module = SecurityDrModule(
-        {
-            # Ansible logs the module's options on the host, which would create a line with the marker.
-            "marker": {"type": "str", **PRIVATE},
-            "backends": {"type": "list", "elements": "dict", "required": True, "options": BACKEND_SPEC},
-            "wait": {"type": SECONDS, "default": 30.0},
-            "since": {"type": "float"},
-            "required": {"type": "bool", "default": True},
-        },
-        vault=False,
-    )
+    module = SecurityDrModule(SPEC, vault=False)
     module.run(lambda: _search(module))
 
 
 def _search(module: SecurityDrModule) -> dict[str, Any]:
-    options = module.params
-    marker = options["marker"]
     # The marker is not a secret: the operator needs it to search manually.
-    module.no_log_values.discard(marker)
-    targets = [backends.Backend(**entry) for entry in options["backends"]]
-    if marker is None:
-        backends.check_searches(targets)
-        return {"changed": False, "backends": {}, "summary": "every backend can be searched"}
-    backends.check(targets, marker)
-    since = time.time() - 600 if options["since"] is None else options["since"]
-    started_at = time.time()
-    responses = backends.wait(targets, marker, since, options["wait"])
-    results = {
-        name: {**entry._asdict(), "age": round(started_at + entry.seconds - since, 3)}
-        for name, entry in responses.items()
-    }
-    summary = ", ".join(
-        f"{name} {'' if entry['found'] else 'not found '}after {entry['seconds']:g} s"
-        for name, entry in results.items()
-    )
-    missing = [name for name, entry in results.items() if not entry["found"]]
-    if missing and options["required"]:
-        reasons = " ".join(
-            results[name]["problem"] or f"{name} responded but did not return the line." for name in missing
-        )
-        if any(results[name]["problem"] for name in missing):
-            reasons += f" {backends.SEARCH_ADVICE}"
-        module.fail_json(
-            msg=f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons} "
-            "Read the shipper's log on the host (journalctl -u fluent-bit), and see docs/guides/logs.md.",
-            error_type="LogsError",
-            backends=results,
-            summary=summary,
-        )
-    return {"changed": False, "backends": results, "summary": summary}
+    module.no_log_values.discard(module.params["marker"])
+    return search_marker(module.params)
 
 
 if __name__ == "__main__":

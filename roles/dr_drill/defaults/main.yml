@@ -2,6 +2,8 @@
 # Drill parts to run. Unless you set this list, only the configured parts run.
 # --tags and --skip-tags reduce this list further. The optional part failover moves production to the second site and back.
 dr_drill_parts: [vault, logs, certificates, alerting, host_detection, monitoring]
+# The parts that a rehearsal has found. Load them with -e @drill.yml. Each variable below wins over the plan.
+dr_drill_plan: {}
 # The mode "rehearsal" stops nothing and only checks that a drill is possible. The mode "drill" stops services and measures the recovery.
 # The default is rehearsal, except for dr-drill.yml of a recovery kit.
 dr_drill_mode: "{{ __dr_drill_mode_default }}"

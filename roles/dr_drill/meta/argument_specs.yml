@@ -13,12 +13,19 @@ argument_specs:
     options: &options
       dr_drill_parts:
         description: >-
-          Parts to run. Unless you set this list, only the configured parts run.
+          Parts to run. Unless you set this list, only the configured parts and those of O(dr_drill_plan) run.
           C(--tags) and C(--skip-tags) narrow this list. The optional part V(failover) moves the production Vault to the
           second site and back.
         type: list
         elements: str
         default: ["vault", "logs", "certificates", "alerting", "host_detection", "monitoring"]
+      dr_drill_plan:
+        description:
+          - The parts that a rehearsal has found on the hosts. Load the file that it has written with C(-e @drill.yml).
+          - Each of the other variables wins over the plan.
+        type: dict
+        default: {}
+        version_added: 1.5.0
       dr_drill_mode:
         description: V(rehearsal) only checks that a drill is possible. V(drill) measures the recovery, and is the default of a kit's C(dr-drill.yml).
         type: str
@@ -173,8 +180,8 @@ argument_specs:
         type: path
       dr_drill_logs_fault:
         description:
-          - Fault that stops the primary log backend. Specify C(host) and one of the C(systemd_unit), C(kubernetes) or
-            C(commands) options of M(custodes.security_dr.drill_fault).
+          - Fault that takes the primary log backend away. Specify C(host) and one of the C(unreachable), C(systemd_unit), C(kubernetes) or
+            C(commands) options of M(custodes.security_dr.drill_fault). Without C(host), C(unreachable) applies to each host of the part.
           - The optional keys C(expected_alerts), C(instances) and C(cluster) describe the alerts that the fault causes. See the C(stop_condition)
             option of that module. C(alertmanagers) replaces O(dr_drill_alertmanagers) on the host of the fault. An empty list disables the stop condition.
         type: dict
@@ -217,13 +224,13 @@ argument_specs:
         type: raw
         default: 120
       dr_drill_certificates_fault:
-        description: Fault that stops the CA, like O(dr_drill_logs_fault).
+        description: Fault that takes the CA away, like O(dr_drill_logs_fault).
         type: dict
         default: {}
       dr_drill_certificates_endpoints:
         description: >-
-          TLS endpoints that must stay valid, like C(endpoints) of M(custodes.security_dr.tls_endpoint_info). One must serve the renewed
-          certificate.
+          TLS endpoints that must stay valid, like C(endpoints) of M(custodes.security_dr.tls_endpoint_info). After the renewal on a
+          host, one of its endpoints must serve the new certificate.
         type: list
         elements: dict
         default: []
@@ -233,14 +240,17 @@ argument_specs:
         default: ""
       dr_drill_certificates_renew:
         description:
-          - The C(command) that renews a certificate and reloads the server, and the C(host) to run it on. The command is a list of
-            arguments. It must fail if the CA is unavailable.
+          - The C(command) that renews a certificate now and reloads the server, as a list of arguments. It runs on C(host), or else on
+            each host that has an endpoint. For different commands, map each host to its command in C(commands).
+          - The command must fail if the CA is unavailable, unless it only restarts an agent.
+          - Each of these hosts needs a cron job, a systemd timer or an agent that renews the certificate. If a job elsewhere does that,
+            set C(schedule) to V(external).
           - Alternatively, the C(certificate) that cert-manager renews, with its C(namespace) and C(name). C(kubernetes) then has the connection options of
             M(custodes.security_dr.cert_manager_certificate), and C(wait) is the number of seconds to try while the CA is down (defaults to 30).
         type: dict
         default: {}
       dr_drill_certificates_objective:
-        description: Seconds from the CA's restart until an endpoint must serve the new certificate. Also accepts a duration, such as V(15m).
+        description: Seconds from the start of the renewal until an endpoint must serve the new certificate. Also accepts a duration, such as V(15m).
         type: raw
         default: 120
       dr_drill_certificates_backdate:
@@ -294,7 +304,7 @@ argument_specs:
         type: raw
         default: 120
       dr_drill_monitoring_fault:
-        description: Fault that stops the primary Prometheus server, like O(dr_drill_logs_fault).
+        description: Fault that takes the primary Prometheus server away, like O(dr_drill_logs_fault). It needs a C(host).
         type: dict
         default: {}
       dr_drill_monitoring_labels:
@@ -328,6 +338,10 @@ argument_specs:
         type: list
         elements: str
         default: []
+  survey:
+    short_description: Search a host for the parts of the drill
+    description: A step of C(playbooks/dr_drill.yml).
+    options: {}
   part:
     short_description: Run one part of the drill
     description: A step of C(playbooks/dr_drill.yml).

@@ -4,7 +4,7 @@
     argv: "{{ __dr_drill_commands[dr_drill_part] }}"
   vars:
     __dr_drill_commands:
-      certificates: "{{ dr_drill_certificates_renew.command }}"
+      certificates: "{{ dr_drill_certificates_renew.command | default(dr_drill_certificates_renew.commands[__dr_drill_step.host]) }}"
       host_detection: "{{ dr_drill_host_detection_command }}"
   delegate_to: "{{ __dr_drill_step.host }}"
   become: "{{ __dr_drill_step.become }}"
@@ -14,6 +14,7 @@
   changed_when: true
   ignore_unreachable: true
   failed_when: false
+  when: __dr_drill_step.subject not in __dr_drill_on_host.unfit_hosts | default([])
 
 - name: Check the result of the step '{{ __dr_drill_step.name }}'
   custodes.security_dr.drill_step:

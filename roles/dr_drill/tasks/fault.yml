@@ -11,6 +11,7 @@
   # An error must not prevent the drill from writing its record. The next task handles it.
   ignore_unreachable: true
   failed_when: false
+  when: __dr_drill_step.subject not in __dr_drill_on_host.unfit_hosts | default([])
 
 - name: Check the result of the step '{{ __dr_drill_step.name }}'
   custodes.security_dr.drill_step:

@@ -4,6 +4,8 @@
     directory: "{{ __dr_drill_directory }}"
     state: "{{ __dr_drill_part_finish.record_state | default('finished') }}"
     abort_reason: "{{ __dr_drill_abort_reason | default(omit, true) }}"
+    finding_owner: "{{ dr_drill_finding_owner }}"
+    finding_days: "{{ dr_drill_finding_days }}"
     metrics_file: "{{ dr_drill_metrics_file | default(omit, true) }}"
   register: __dr_drill_record
 
@@ -40,7 +42,7 @@
   ansible.builtin.include_tasks: hook.yml
   vars:
     __dr_drill_hook: "{{ dr_drill_hooks.end | default({}) }}"
-    __dr_drill_text: "{{ dr_drill_mode }} of {{ dr_drill_environment }} {{ __dr_drill_record.record.outcome }}, {{ __dr_drill_record.record.verdict }}"
+    __dr_drill_text: "{{ dr_drill_mode }} of {{ __dr_drill_checked.environment }} {{ __dr_drill_record.record.outcome }}, {{ __dr_drill_record.record.verdict }}"
   when: [__dr_drill_hook | length > 0, dr_drill_mode == 'drill', not ansible_check_mode]
 
 - name: Decide the outcome of the playbook

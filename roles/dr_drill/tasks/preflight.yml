@@ -1,4 +1,10 @@
 ---
+- name: Find the parts of the drill, and write drill.yml in a rehearsal
+  custodes.security_dr._drill_survey:
+    step: plan
+    settings: "{{ __dr_drill_settings }}"
+  register: __dr_drill_surveyed
+
 - name: Check the drill settings
   custodes.security_dr.drill_step:
     settings: "{{ __dr_drill_settings }}"
@@ -24,9 +30,8 @@
       approver: "{{ dr_drill_approver }}"
       participants: "{{ dr_drill_participants }}"
       reason: "{{ dr_drill_reason }}"
-      versions:
-        ansible: "{{ ansible_version.full }}"
-      environment: "{{ dr_drill_environment }}"
+      versions: "{{ {'ansible': ansible_version.full} | combine(__dr_drill_checked.versions) }}"
+      environment: "{{ __dr_drill_checked.environment }}"
       window: "{{ __dr_drill_checked.window }}"
     closed_findings: "{{ dr_drill_closed_findings }}"
   register: __dr_drill_start_result
@@ -51,5 +56,5 @@
   ansible.builtin.include_tasks: hook.yml
   vars:
     __dr_drill_hook: "{{ dr_drill_hooks.start | default({}) }}"
-    __dr_drill_text: "{{ dr_drill_mode }} of {{ dr_drill_environment }} starts: {{ __dr_drill_scope | join(', ') }}"
+    __dr_drill_text: "{{ dr_drill_mode }} of {{ __dr_drill_checked.environment }} starts: {{ __dr_drill_scope | join(', ') }}"
   when: [__dr_drill_hook | length > 0, dr_drill_mode == 'drill', not ansible_check_mode]

@@ -4,12 +4,13 @@ __dr_drill_scope: "{{ __dr_drill_checked.scope }}"
 __dr_drill_mode_default: "{{ 'drill' if __kit_entry_point is defined else 'rehearsal' }}"
 __dr_drill_signature: "{{ dr_drill_signature or __dr_drill_checked.signature }}"
 __dr_drill_abort_reason: "{{ __dr_drill_part_finish.abort_reason | default('') }}"
-__dr_drill_marker: "drill-{{ __dr_drill_start_result.drill.id }}"
 __dr_drill_ambient_ca_cert: "{{ lookup('custodes.security_dr._vault_default', 'ca_cert') }}"
 __dr_drill_vault_ca_cert: "{{ vault_recovery_ca_cert | default(__dr_drill_ambient_ca_cert, true) | custodes.security_dr.controller_path }}"
 # The fields of Settings in plugins/module_utils/drill/settings.py. JSON turns a time without quotes into text.
 __dr_drill_settings: >-
   {{ {
+    'plan': dr_drill_plan,
+    'estate': hostvars.localhost.__dr_drill_surveyed.estate | default({}),
     'parts': dr_drill_parts | custodes.security_dr.drill_part_names,
     'tags': ansible_run_tags | custodes.security_dr.drill_part_names,
     'skip_tags': ansible_skip_tags | custodes.security_dr.drill_part_names,
@@ -45,9 +46,10 @@ __dr_drill_settings: >-
     'logs_fault': dr_drill_logs_fault,
     'logs_hosts': dr_drill_logs_hosts,
     'logs_primary': dr_drill_logs_primary | custodes.security_dr._operator_path
-    or lookup('custodes.security_dr._log_backends', 'primary', hosts=dr_drill_logs_hosts).value,
+    or lookup('custodes.security_dr._log_backends', 'primary', hosts=dr_drill_logs_hosts, plan=dr_drill_plan).value,
     'logs_secondary': dr_drill_logs_secondary | custodes.security_dr._operator_path
-    or lookup('custodes.security_dr._log_backends', 'secondary', hosts=dr_drill_logs_hosts).value,
+    or lookup('custodes.security_dr._log_backends', 'secondary', hosts=dr_drill_logs_hosts, plan=dr_drill_plan).value,
+    'logs_marker_file': dr_drill_logs_marker_file,
     'logs_objective': dr_drill_logs_objective | custodes.security_dr.duration('dr_drill_logs_objective', whole=true),
     'logs_outage': dr_drill_logs_outage | custodes.security_dr.duration('dr_drill_logs_outage', whole=true),
     'logs_backlog_wait': dr_drill_logs_backlog_wait | custodes.security_dr.duration('dr_drill_logs_backlog_wait', whole=true),
@@ -64,6 +66,7 @@ __dr_drill_settings: >-
     'host_detection_host': dr_drill_host_detection_host,
     'host_detection_fault': dr_drill_host_detection_fault,
     'host_detection_command': dr_drill_host_detection_command,
+    'host_detection_directory': dr_drill_host_detection_directory,
     'host_detection_receiver': dr_drill_host_detection_receiver | custodes.security_dr._operator_path,
     'host_detection_objective': dr_drill_host_detection_objective | custodes.security_dr.duration('dr_drill_host_detection_objective', whole=true),
     'monitoring_fault': dr_drill_monitoring_fault,

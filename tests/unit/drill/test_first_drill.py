@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.use
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.isolated_node import record_proof
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kit_key import provide_key
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import check
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
 from unit.drill.samples import NOW, running, settings
 

@@ -12,8 +12,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.takeover import Service
 from unit.drill.samples import NOW, running, settings
 

@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import check
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from unit.drill.samples import NOW, PRODUCTION, settings
 
 TIME = datetime.fromtimestamp(NOW, timezone.utc)

@@ -63,21 +63,32 @@ def render_classic(sections: Mapping[str, Any]) -> str:
     return "\n".join(blocks)
 
 
-def parse_outputs(text: str) -> list[Section]:
-    """Return the outputs in a result of render_yaml() or render_classic(). Each value is a string or a list of them."""
-    if text.startswith("[SERVICE]"):
-        blocks = [re.findall(r"(?m)^    (\S+) +(.*)", block) for block in text.split("\n[OUTPUT]\n")[1:]]
-    else:
-        blocks = [
-            [
-                (name, quoted.replace("''", "'") or number)
-                for name, value in re.findall(r"(?m)^ *([^\s:]+): (.*)", block)
-                for quoted, number in re.findall(r"'((?:[^']|'')*)'|(\d+)", value)
-            ]
-            for block in text.partition("\n  outputs:")[2].split("\n    - ")[1:]
-        ]
-    outputs = []
+def parse_sections(text: str, kind: str) -> list[Section]:
+    """Return the "inputs" or the "outputs" in a result of render_yaml() or render_classic().
+
+    Each value is a string or a list of them.
+    """
+    blocks = _split_classic(text, kind) if text.startswith("[SERVICE]") else _split_yaml(text, kind)
+    sections = []
     for pairs in blocks:
         values = {name: [value for other, value in pairs if other == name] for name, _value in pairs}
-        outputs.append({name: items if len(items) > 1 else items[0] for name, items in values.items()})
-    return outputs
+        sections.append({name: items if len(items) > 1 else items[0] for name, items in values.items()})
+    return sections
+
+
+def _split_classic(text: str, kind: str) -> list[list[tuple[str, str]]]:
+    heading = kind.removesuffix("s").upper()
+    blocks = re.findall(rf"(?m)^\[{heading}\]\n((?: .*\n)*)", text)
+    return [re.findall(r"(?m)^    (\S+) +(.*)", block) for block in blocks]
+
+
+def _split_yaml(text: str, kind: str) -> list[list[tuple[str, str]]]:
+    entries = re.split(r"\n  \w", text.partition(f"\n  {kind}:")[2])[0]
+    return [
+        [
+            (name, quoted.replace("''", "'") or number)
+            for name, value in re.findall(r"(?m)^ *([^\s:]+): (.*)", block)
+            for quoted, number in re.findall(r"'((?:[^']|'')*)'|(\d+)", value)
+        ]
+        for block in entries.split("\n    - ")[1:]
+    ]

@@ -101,7 +101,7 @@ class Job(NamedTuple):
         return is_complete
 
     def _find_output(self, alias: str) -> formats.Section:
-        outputs = formats.parse_outputs(read_regular(self.fluent_bit_config, MAX_BYTES).decode())
+        outputs = formats.parse_sections(read_regular(self.fluent_bit_config, MAX_BYTES).decode(), "outputs")
         by_alias = {output.get("alias"): output for output in outputs if output.get("name") != "s3"}
         if alias not in by_alias:
             raise LogsError(f"Unknown output {alias!r:.60}. Valid outputs: {', '.join(map(str, by_alias))}.")

@@ -18,7 +18,7 @@ from ..config.inputs import UNIT
 from . import other_config
 from .install import UNITS_DIRECTORY, CommandRunner, File
 
-_OUR_FILES = ("custodes.yaml", "custodes.conf")
+OUR_FILES = ("custodes.yaml", "custodes.conf")
 _DROP_IN_PARENTS = ("/lib", "/usr/lib", "/usr/local/lib", "/run", "/etc")
 """A drop-in hides one of the same name below an earlier directory."""
 _UNIT_FILE = f"{UNITS_DIRECTORY}/{UNIT}"
@@ -37,15 +37,24 @@ class Service(NamedTuple):
     run: CommandRunner
     root: str
 
-    def warn_of_takeover(self) -> list[str]:
-        """Return a warning if the service runs another configuration now, or would after the next boot."""
-        state = self._show("ActiveState", "UnitFileState", "MainPID", "ExecStart")
-        if state.get("ActiveState") not in ("active", "activating") and state.get("UnitFileState") != "enabled":
-            return []
+    def read_pipeline(self) -> other_config.Pipeline:
+        """Return the pipeline that the service runs, or would run. It is empty without such a service."""
+        state = self._show("MainPID", "ExecStart")
         configured = re.search(r"argv\[\]=(.*?) ;", state.get("ExecStart", ""))
         command = self._read_command(state.get("MainPID", "0")) or (configured[1].split() if configured else [])
-        pipeline = other_config.read(command, self.root)
-        is_ours = any(os.path.basename(path) in _OUR_FILES for path in pipeline.files)
+        return other_config.read(command, self.root)
+
+    def is_running(self) -> bool:
+        """Return whether the service runs now."""
+        return self._show("ActiveState").get("ActiveState") == "active"
+
+    def warn_of_takeover(self) -> list[str]:
+        """Return a warning if the service runs another configuration now, or would after the next boot."""
+        state = self._show("ActiveState", "UnitFileState")
+        if state.get("ActiveState") not in ("active", "activating") and state.get("UnitFileState") != "enabled":
+            return []
+        pipeline = self.read_pipeline()
+        is_ours = any(os.path.basename(path) in OUR_FILES for path in pipeline.files)
         if is_ours or not (pipeline.files or pipeline.inputs):
             return []
         source = pipeline.files[0] if pipeline.files else "its command line"
@@ -65,7 +74,7 @@ class Service(NamedTuple):
     def has_other_unit(self) -> bool:
         """Return whether the operator wrote the unit file, or it does not exist."""
         text = self._read(_UNIT_FILE)
-        return not any(name in text for name in _OUR_FILES)
+        return not any(name in text for name in OUR_FILES)
 
     def plan_backup(self, directory: str) -> list[File]:
         """Return a copy of the operator's unit file, which the unit of this collection replaces."""

@@ -93,7 +93,7 @@ def forecast(stack: Stack, username: str, promtool: str, *, predicts: bool) -> d
 
 
 def _list_alertmanagers(stack: Stack) -> list[str]:
-    urls = set()
+    urls: set[str] = set()
     for monitor in stack.monitors:
         urls.update(notifier.url for notifier in monitor.notifiers)
         urls.update(monitor.unread_urls)

@@ -29,6 +29,11 @@ def find_kit(inventory_sources: Iterable[str] = ()) -> Path | None:
     return next(filter(_is_kit, [Path.cwd(), *beside_inventories]), None)
 
 
+def read_cluster_name(kit: Path) -> str:
+    """Return the name of the kit's cluster. Raises FileError."""
+    return str(read_json(kit / MARKER).get("cluster_name") or "")
+
+
 def _is_kit(directory: Path) -> bool:
     try:
         return "cluster_id" in read_json(directory / MARKER)

@@ -136,7 +136,7 @@ def test_the_replay_reads_the_installed_outputs(config_format: str) -> None:
         {name: value if isinstance(value, list) else str(value) for name, value in output.items()}
         for output in fluent_bit.build_sections(options)["outputs"]
     ]
-    assert formats.parse_outputs(fluent_bit.render(options, config_format)) == expected
+    assert formats.parse_sections(fluent_bit.render(options, config_format), "outputs") == expected
 
 
 @pytest.mark.parametrize("seconds", [60, 3600, 14400, 50_000])

@@ -30,9 +30,14 @@ def find_agent() -> Path | None:
     return None
 
 
+def name_agent(config: Path) -> str:
+    """Return ``snapshot`` or ``snapshot-NAME`` for a result of `find_agent`."""
+    return "snapshot" if config.parent == HOME else config.parent.name
+
+
 def find_problem(config: Path, run: Callable[[Sequence[str]], tuple[int, str]], checks_login: bool) -> str:
     """Return why this agent takes no snapshots, or "". Raises RecoveryError if that cannot be found out."""
-    name = "snapshot" if config.parent == HOME else config.parent.name
+    name = name_agent(config)
     # The second name is that of earlier releases.
     if run(["systemctl", "is-active", f"custodes-{name}.timer", f"vault-{name}.timer"])[0]:
         return f"custodes-{name}.timer is not active"

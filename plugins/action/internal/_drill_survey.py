@@ -1,0 +1,191 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Search each host for the parts of a drill, and derive the plan on the controller."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import asdict
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.service_paths import make_work_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line, escape_message
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.estate import Estate
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan import ca_access, draft, file, report
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.hosts import Json, Survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.proposal import CaFiles
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings, list_programs
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import (
+    format_host_port,
+    split_host_port,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import IMPORT_ERROR
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbook
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit, read_cluster_name
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
+    Action,
+    evaluate,
+    is_controller,
+    to_plain,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import explain_missing_search
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
+    choose_forecast_host,
+    read_forecast,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import list_inventories, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
+
+_REGISTERED = "__dr_drill_host"
+_VAULT_GROUPS = ("vault", "vault_site_b")
+_POD_VARIABLES = ("vault_recovery_kubernetes", "fluent_bit_kubernetes", "monitoring_kubernetes")
+
+
+class ActionModule(Action):
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Json:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        self._variables = task_vars or {}
+        self._kit = find_kit(self._variables.get("ansible_inventory_sources", ()))
+        try:
+            result = self._search_host() if self._task.args["step"] == "host" else self._plan()
+        except CustodesError as error:
+            return {"failed": True, "msg": escape_message(str(error)), "error_type": type(error).__name__}
+        return {"changed": False, **result}
+
+    def _read(self, name: str) -> Any:
+        """Return a variable of the controller, or None."""
+        return read_set(self._variables["hostvars"]["localhost"], [name]).get(name)
+
+    def _list_hosts(self, *groups: str) -> list[str]:
+        return [str(host) for group in groups for host in self._variables["groups"].get(group, ())]
+
+    def _list_searched_hosts(self) -> list[str]:
+        """A DR host is isolated from production, and so from its other systems."""
+        isolated = self._list_hosts("vault_dr")
+        return [host for host in self._list_hosts("all") if host not in isolated]
+
+    def _is_whole(self) -> bool:
+        """Return whether the run has more than the inventory of a kit, which knows only the nodes of Vault."""
+        hosts = self._list_searched_hosts()
+        if IMPORT_ERROR is not None or not hosts:
+            return False
+        has_other_inventory = any(Path(source).parent != self._kit for source in list_inventories(self._variables))
+        return has_other_inventory or bool(set(hosts) - set(self._list_hosts(*_VAULT_GROUPS)))
+
+    def _list_vault_urls(self) -> list[str]:
+        hostvars = self._variables["hostvars"]
+        nodes = [read_set(hostvars[host], ["vault_api_addr"]) for host in self._list_hosts(*_VAULT_GROUPS)]
+        return [str(node["vault_api_addr"]) for node in nodes if node.get("vault_api_addr")]
+
+    def _list_vault_addresses(self) -> list[str]:
+        addresses = []
+        for url in self._list_vault_urls():
+            with suppress(ValueError):
+                addresses.append(format_host_port(*split_host_port(url)))
+        return addresses
+
+    def _search_host(self) -> Json:
+        """Return the ``answer`` and the ``monitoring``. No error of a host ends the drill here."""
+        name, is_whole = self._variables["inventory_hostname"], self._is_whole()
+        if name not in self._list_searched_hosts():
+            return {}
+        programs = list_programs(self._read("dr_drill_certificates_renew") or {})
+        request = {"is_whole": is_whole, "programs": programs, "addresses": self._list_vault_addresses()}
+        result = self._execute("custodes.security_dr._drill_host", {"step": "survey", "request": request})
+        answer = result.get("answer") or {"obstacle": f"its search failed: {escape_line(str(result.get('msg'))):.300}"}
+        reads_monitoring = is_whole and not is_controller(self._variables) and self._choose_forecast_host() == name
+        monitoring = self._read_monitoring() if reads_monitoring else {}
+        # With the facts, Ansible remembers the host's Python.
+        return {"answer": answer, "monitoring": monitoring, "ansible_facts": result.get("ansible_facts", {})}
+
+    def _execute(self, module: str, options: Mapping[str, Any]) -> Json:
+        try:
+            return dict(self._execute_module(module, dict(options), task_vars=self._variables))
+        except AnsibleError as error:
+            return {"failed": True, "msg": str(error)}
+
+    def _choose_forecast_host(self) -> str:
+        return choose_forecast_host(self._templar, self._variables)
+
+    def _read_monitoring(self) -> Json:
+        is_drill = evaluate(self._templar, "dr_drill_mode") == "drill"
+        try:
+            return {"forecast": read_forecast(self._execute, self._templar, self._variables, predicts=not is_drill)}
+        except CustodesError as error:
+            return {"problem": str(error)}
+
+    def _collect(self) -> Survey:
+        survey = Survey(vault_hosts=self._list_hosts(*_VAULT_GROUPS), vault_addresses=self._list_vault_addresses())
+        survey.has_pods = any(map(self._read, _POD_VARIABLES))
+        results = {}
+        for name in self._list_searched_hosts():
+            variables = self._variables["hostvars"][name]
+            results[name] = to_plain(variables.get(_REGISTERED) or {})
+            address = str(read_set(variables, ["ansible_host"]).get("ansible_host") or name)
+            survey.add(name, address, results[name].get("answer") or {"obstacle": "--limit leaves it out"})
+        survey.forecast_host = self._choose_forecast_host() if self._is_whole() else ""
+        if survey.forecast_host == "localhost":
+            monitoring = self._read_monitoring()
+        else:
+            left_out = {"problem": f"--limit leaves {survey.forecast_host} out"} if survey.forecast_host else {}
+            monitoring = results.get(survey.forecast_host, {}).get("monitoring") or left_out
+        survey.forecast, survey.forecast_problem = monitoring.get("forecast", {}), monitoring.get("problem", "")
+        return survey
+
+    def _plan(self) -> Json:
+        settings = read_settings(to_plain(self._task.args["settings"]), self._variables["hostvars"])
+        survey = self._collect()
+        if not self._is_whole() or not (survey.hosts or survey.forecast):
+            return {"estate": asdict(Estate(backup_timers=draft.list_backup_timers(survey)))}
+        directory = self._kit or Path(settings.records)
+        is_writing = settings.mode == "rehearsal" and not self._task.check_mode
+        controller = self._describe_controller(settings, directory, probes=is_writing)
+        environment = settings.environment or (read_cluster_name(self._kit) if self._kit else "") or "production"
+        drafted = draft.make_draft(survey, settings, controller, environment)
+        if is_writing:
+            self._write(directory, drafted, survey, controller.ca_files)
+        return {"estate": asdict(drafted.estate)}
+
+    def _describe_controller(self, settings: Settings, directory: Path, *, probes: bool) -> draft.Controller:
+        return draft.Controller(
+            CaFiles(directory),
+            ca_access.read_roots(settings.certificates_ca_cert),
+            partial(ca_access.read_vault_cas, self._list_vault_urls(), settings.vault_connection.get("ca_cert")),
+            ca_access.presents if probes else lambda _endpoint, _pem: True,
+            lambda plan: explain_missing_search(("primary", "secondary"), (), _without_ca_files(plan), self._variables),
+            time.time(),
+        )
+
+    def _write(self, directory: Path, drafted: draft.Draft, survey: Survey, ca_files: CaFiles) -> None:
+        try:
+            if not self._kit:
+                make_work_directory(directory, check_mode=False)
+            path = file.write_plan(directory, drafted, ca_files)
+        except FileError as error:
+            # A scheduled rehearsal may use a kit that it cannot write to.
+            Display().warning(escape_message(f"{error} The plan was not written."))
+            return
+        command = format_playbook(
+            "dr_drill", list_inventories(self._variables), is_in_kit="__kit_entry_point" in self._variables
+        )
+        show(report.build_report(drafted, survey, path, command))
+
+
+def _without_ca_files(plan: Json) -> Json:
+    """The CA files of a draft are not written yet."""
+    backends = {alias: {**backend, "ca_file": None} for alias, backend in plan["logs"]["backends"].items()}
+    return {"logs": {**plan["logs"], "backends": backends}}

@@ -1,0 +1,85 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Give each host, endpoint and server of a drill part its own verdict, and say how much the part has covered."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ..base.hiding.redaction import hide_url
+from .fields import COVERED, FOUND, SUBJECTS
+from .running_part import RunningPart
+from .settings import Settings, get_address
+
+_MAX_LISTED = 20
+_NOUNS = {
+    "logs": "hosts",
+    "certificates": "endpoints",
+    "alerting": "Alertmanagers",
+    "host_detection": "hosts",
+    "monitoring": "Prometheus servers",
+}
+
+
+def judge_from_search(part: RunningPart) -> None:
+    """Give a verdict to the jobs that no step of the part runs: the backup timers, and the senders of alerts."""
+    estate = part.settings.found
+    if part.name == "vault":
+        for host, state in estate.backup_timers.items():
+            if state:
+                part.fail(host, f"The timer of the backup agent is {state}. Run protect_vault again.")
+            else:
+                part.note(host, "the timer of the backup agent is active and enabled")
+    if part.name == "alerting":
+        for url, problem in estate.senders.items():
+            if problem:
+                part.fail(url, problem)
+
+
+def record_verdicts(part: RunningPart) -> None:
+    """Add the verdicts and the coverage to the result of a part whose steps have ended."""
+    progress = part.progress
+    # A failure of the whole part has ended the steps of the other subjects early.
+    is_cut_short = bool(part.result.get("failure_reason")) and part.name != "vault"
+    word = "not finished" if is_cut_short else "passed"
+    evidence = [f"failed: {subject}: {reason}" for subject, reason in progress.failures.items()]
+    healthy = {subject: notes for subject, notes in progress.notes.items() if subject not in progress.failures}
+    evidence += [f"{word}: {subject}: {'; '.join(notes)}" for subject, notes in healthy.items()]
+    part.result = {**part.result, "evidence": [*evidence, *part.result.get("evidence", ())]}
+    for subject in progress.failures:
+        part.record({"failure_reason": part.describe_failure(subject)})
+    if part.name in _NOUNS:
+        _record_coverage(part)
+
+
+def _record_coverage(part: RunningPart) -> None:
+    estate, covered = part.settings.found, _list_covered(part.name, part.settings)
+    part.record({"measurements": {SUBJECTS: _NOUNS[part.name], COVERED: len(covered)}})
+    if part.name not in estate.found:
+        return
+    found = estate.found[part.name]
+    # The operator may know the same server under another address, so only the numbers are compared.
+    part.record({"measurements": {FOUND: max(len(found), len(covered))}})
+    others = [subject for subject in found if subject not in covered]
+    if len(found) > len(covered) and part.name != "monitoring":
+        part.record({"evidence": [f"not covered: {_shorten(others)}"]})
+    judged = {*part.progress.failures, *part.progress.notes}
+    defects = {host: text for host, text in estate.defects.get(part.name, {}).items() if host not in judged}
+    findings = [f"{host}, which this part has not covered: {text}" for host, text in defects.items()]
+    part.record({"findings": findings[:_MAX_LISTED]})
+
+
+def _list_covered(name: str, settings: Settings) -> Sequence[str]:
+    if name == "certificates":
+        return list(dict.fromkeys(map(get_address, settings.certificates_endpoints)))
+    if name == "alerting":
+        return list(map(hide_url, settings.alertmanagers))
+    if name == "monitoring":
+        return [settings.describe_stopped_prometheus()]
+    return settings.list_hosts(name)
+
+
+def _shorten(names: Sequence[str]) -> str:
+    rest = len(names) - _MAX_LISTED
+    return ", ".join(names[:_MAX_LISTED]) + (f" and {rest} more" if rest > 0 else "")

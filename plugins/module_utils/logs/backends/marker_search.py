@@ -1,0 +1,60 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The options and the work of log_marker_info. The drill runs it without a module, whose start would count as delay."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from typing import Any
+
+from ...base.durations import SECONDS
+from ...base.errors import LogsError
+from ...base.hiding.redaction import PRIVATE
+from . import search
+from .options import BACKEND_SPEC
+
+SPEC: dict[str, Any] = {
+    # Ansible logs the module's options on the host, which would create a line with the marker.
+    "marker": {"type": "str", **PRIVATE},
+    "backends": {"type": "list", "elements": "dict", "required": True, "options": BACKEND_SPEC},
+    "wait": {"type": SECONDS, "default": 30.0},
+    "since": {"type": "float"},
+    "required": {"type": "bool", "default": True},
+}
+
+
+def search_marker(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the result of the module. Raises LogsError."""
+    marker = options["marker"]
+    targets = [search.Backend(**entry) for entry in options["backends"]]
+    if marker is None:
+        search.check_searches(targets)
+        return {"changed": False, "backends": {}, "summary": "every backend can be searched"}
+    search.check(targets, marker)
+    since = time.time() - 600 if options["since"] is None else options["since"]
+    started_at = time.time()
+    responses = search.wait(targets, marker, since, options["wait"])
+    results = {
+        name: {**entry._asdict(), "age": round(started_at + entry.seconds - since, 3)}
+        for name, entry in responses.items()
+    }
+    summary = ", ".join(
+        f"{name} {'' if entry['found'] else 'not found '}after {entry['seconds']:g} s"
+        for name, entry in results.items()
+    )
+    missing = [name for name, entry in results.items() if not entry["found"]]
+    if missing and options["required"]:
+        reasons = " ".join(
+            results[name]["problem"] or f"{name} responded but did not return the line." for name in missing
+        )
+        if any(results[name]["problem"] for name in missing):
+            reasons += f" {search.SEARCH_ADVICE}"
+        error = LogsError(
+            f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons} "
+            "Read the shipper's log on the host (journalctl -u fluent-bit), and see docs/guides/logs.md."
+        )
+        error.fields = {"backends": results, "summary": summary}
+        raise error
+    return {"changed": False, "backends": results, "summary": summary}

@@ -1,0 +1,80 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the pipeline that this collection has installed on a host."""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from typing import Any, NamedTuple, Optional
+
+from ...base.disk.files import read_regular
+from ...base.text_files import decode_certificates, select_certificates
+from ...base.untrusted import MAX_BYTES
+from ..config.formats import Section, parse_sections
+from ..config.outputs import PRIMARY, SECONDARY
+from ..config.variables import VARIABLE
+from .takeover import OUR_FILES, Service
+
+_ENVIRONMENT_FILE = "custodes.env"
+_PLAIN_OPTIONS = {"host": "host", "http_user": "user", "tenant_id": "tenant", "index": "index"}
+"""The options of a section that have the same value in the role's variables, with their names there."""
+_SECRET_OPTIONS = ("http_passwd", "bearer_token", "http_api_key", "header")
+
+
+class Installed(NamedTuple):
+    """The configuration at the path `config`. `root` is used as "/"."""
+
+    config: str
+    inputs: list[Section]
+    outputs: dict[str, Section]
+    root: str = ""
+
+    def describe_backends(self) -> dict[str, dict[str, Any]]:
+        """Return both backends in the form of fluent_bit_primary, with the content of the CA file in `ca_pem`."""
+        sections = {alias: self.outputs[alias] for alias in (PRIMARY, SECONDARY) if alias in self.outputs}
+        return {alias: {**_describe(section), "ca_pem": self._read_ca(section)} for alias, section in sections.items()}
+
+    def uses_proxy(self) -> bool:
+        """Return whether Fluent Bit has a proxy in its environment."""
+        with suppress(OSError):
+            path = f"{self.root}{os.path.dirname(self.config)}/{_ENVIRONMENT_FILE}"
+            return bool(re.search(rb'(?im)^http_proxy="?\w', read_regular(path, MAX_BYTES)))
+        return False
+
+    def _read_ca(self, section: Section) -> str:
+        with suppress(OSError, KeyError):
+            content = read_regular(os.path.realpath(self.root + section["tls.ca_file"]), MAX_BYTES)
+            return select_certificates(decode_certificates(content))
+        return ""
+
+
+def find_installed(service: Service) -> Optional[Installed]:
+    """Return the service's pipeline, or None if the collection has not written it."""
+    root = service.root.rstrip("/")
+    for config in service.read_pipeline().files:
+        if os.path.basename(config) in OUR_FILES:
+            with suppress(OSError):
+                text = read_regular(root + config, MAX_BYTES).decode(errors="replace")
+                outputs = {str(one.get("alias")): one for one in parse_sections(text, "outputs")}
+                return Installed(config, parse_sections(text, "inputs"), outputs, root)
+    return None
+
+
+def _describe(section: Section) -> dict[str, Any]:
+    backend: dict[str, Any] = {"type": section.get("name")}
+    backend.update({ours: section[name] for name, ours in _PLAIN_OPTIONS.items() if name in section})
+    port = str(section.get("port", ""))
+    backend["port"] = int(port) if port.isdigit() else port
+    backend["tls"] = section.get("tls") == "on"
+    # The uri of another type can have a key, and does not show how to search the backend.
+    if backend["type"] in ("loki", "es", "opensearch") and (uri := section.get("uri") or section.get("path")):
+        backend["uri"] = uri
+    if job := re.search(r"(?:^|, )job=([^,]+)", str(section.get("labels", ""))):
+        backend["labels"] = {"job": job[1]}
+    for name in _SECRET_OPTIONS:
+        if variable := VARIABLE.search(str(section.get(name, ""))):
+            backend["token_env"] = variable[1]
+    return backend

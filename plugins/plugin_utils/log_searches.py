@@ -1,0 +1,56 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the one search in a log backend that finds the lines of several hosts."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable
+
+Json = Mapping[str, Any]
+
+
+def find_shared_search(alias: str, hosts: Sequence[str], plan: object, variables: Json) -> dict[str, Any]:
+    """Return the search for the backend `alias`. Raises LogsError.
+
+    Args:
+        plan: dr_drill_plan. Its backends are those that are installed, so they replace the inventory's outputs.
+    """
+    hostvars = variables["hostvars"]
+    # The drill itself reports an invalid plan.
+    logs = plan.get("logs") if isinstance(plan, Mapping) else None
+    planned = logs if isinstance(logs, Mapping) else {}
+    backends = planned["backends"] if isinstance(planned.get("backends"), Mapping) else {}
+    installed = {f"fluent_bit_{name}": backend for name, backend in backends.items()}
+
+    def read(host: str, name: str) -> Any:
+        if name in installed:
+            return installed[name]
+        is_set = host in hostvars and name in hostvars[host]
+        return read_variable(hostvars[host], name) if is_set else None
+
+    resolve = partial(operator_path, variables)
+    shippers = hosts or planned.get("hosts") or ()
+    searches = [Access(partial(read, host), resolve).find_search(alias) for host in shippers]
+    targets = {(search.get("url"), search.get("tenant"), search.get("query")) for search in searches}
+    if len(targets) != 1:
+        raise LogsError(f"The hosts have no common {alias} backend.")
+    return searches[0]
+
+
+def explain_missing_search(aliases: Sequence[str], hosts: Sequence[str], plan: Json, variables: Json) -> str:
+    """Return why `find_shared_search` fails for one of the backends, or ""."""
+    try:
+        for alias in aliases:
+            find_shared_search(alias, hosts, plan, variables)
+    except (LogsError, AnsibleError) as error:
+        return str(error)
+    return ""
