@@ -106,7 +106,7 @@ def dead_letter_metrics() -> str:
 
 def drill_metrics() -> str:
     """Return the table of the drills' metrics."""
-    rehearsal = {"mode": "rehearsal", "finished_at": TIME, "scope": ["vault"]}
+    rehearsal = {"mode": "rehearsal", "started_at": TIME, "finished_at": TIME, "scope": ["vault"]}
     return _format_table(record.render_metrics([("rehearsal.json", rehearsal)]))
 
 

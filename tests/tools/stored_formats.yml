@@ -72,6 +72,9 @@
   file: "`drill-ID.json`, `open.json`"
   constant: drill.versions.SCHEMA_VERSION
   field: "`schema_version`"
+- data: "[plan of a drill](drill-search.md)"
+  file: "`drill.yml`"
+  constant: drill.plan.values.FORMAT
 - data: "state of a drill's fault and of the DR cluster"
   file: "`/run/custodes-drill/NAME.json`, `dr-cluster.restored`"
   constant: drill.versions.SCHEMA_VERSION
