@@ -41,7 +41,7 @@ test-rest: setup ## what CI runs after make test: the other unit and integration
 drill: setup ## run the quarterly drill on loopback and write its report, with a simulated Loki (V=1: all output)
 	@$(PYTHON) -m drill $(VERBOSE)
 
-test-all: setup ## the release check: make test and test-rest, the tests marked extra, the regression histories, docs, logs, sites, rebuild, controllers, and other versions
+test-all: setup ## the release check: make test and test-rest, the tests marked extra, the regression histories, docs, logs, sites, rebuild, controllers, drill-estate, and other versions
 	@$(LAYERS) --all
 
 variations: setup ## further runs of the playbooks: the tests marked weekly, and the long Molecule scenarios with Vault
@@ -89,6 +89,9 @@ upgrade: setup ## the built artifact upgrades a cluster of the previous release,
 controllers: setup ## ansible-core 2.16 without user namespaces, behind a jump host, and through ansible-runner, which takes root or sudo
 	@$(LAYERS) controllers
 
+drill-estate: setup ## the whole drill on five hosts, and one hidden defect at a time, with a simulated Loki and S3, which takes root or sudo
+	@$(LAYERS) drill-estate
+
 histories: setup ## generated histories judge the backups and the recovery (SEED=N; ONLY="NAME or history": one; SHRINK=0: do not shorten failures)
 	@$(PYTHON) -m histories $(if $(SEED),--seed "$$SEED") $(if $(ONLY),--only "$$ONLY") $(if $(SHRINK),--shrink "$$SHRINK") $(if $(JOBS),--jobs "$$JOBS")
 
@@ -134,4 +137,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test test-rest test-all variations unit unit-all lint sanity integration molecule failover fleet pki month kubernetes logs sites rebuild upgrade controllers histories compat matrix bench docs runbooks pictures dist release format setup lock clean
+.PHONY: help demo drill test test-rest test-all variations unit unit-all lint sanity integration molecule failover fleet pki month kubernetes logs sites rebuild upgrade controllers drill-estate histories compat matrix bench docs runbooks pictures dist release format setup lock clean

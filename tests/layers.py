@@ -124,6 +124,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "integration-extra": lambda: _integration("extra and not (vault or weekly)", 3),
     "integration-extra-vault": lambda: _integration("extra and (vault or both_products) and not weekly", 2),
     "drills": lambda: [[*PYTEST, "--verbose", DRILLS, "-m", "not (vault or extra)"]],
+    "drill-estate": lambda: [[*PYTEST, "--verbose", "tests/drills"]],
     "failover": lambda: [[*PYTEST, "--verbose", FAILOVER]],
     "fleet": lambda: [
         [*PYTEST, "--verbose", "tests/fleet", "-m", "" if os.environ.get("LAB_EXTRA") == "1" else "not extra"]
@@ -162,6 +163,7 @@ SERVERS = {
     "integration-extra": "openbao",
     "integration-extra-vault": "vault",
     "drills": "openbao",
+    "drill-estate": "openbao",
     "failover": "openbao",
     "molecule-vault": "vault",
     "pki": "openbao",
@@ -186,6 +188,7 @@ NEEDS: dict[str, list[Callable[[], str]]] = {
         for layer in ("failover", "fleet", "molecule", "molecule-alerts", "sites", "rebuild", "controllers")
     },
     **{layer: [missing_hosts, missing_vault] for layer in ("molecule-vault", "sites-vault", "rebuild-vault")},
+    "drill-estate": [missing_hosts, missing_sandbox],
     "regressions": [missing_sandbox, missing_vault],
     "oldest-ansible": [missing_sandbox, missing_vault],
     "newest-ansible": [lambda: missing_python(NEWEST_PYTHON)],
@@ -197,6 +200,7 @@ PORT_RANGES = {
     **dict.fromkeys(("integration-vault", "integration-extra-vault"), 4),
     **dict.fromkeys(("demo", "newest-ansible", "failover", "pki"), 6),
     **dict.fromkeys(("sites-vault", "rebuild-vault", "upgrade", "controllers", "variations-sites-vault"), 7),
+    "drill-estate": 7,
     **dict.fromkeys(("molecule-alerts", "drills", "other-servers", "oldest-ansible", "molecule"), 8),
     **dict.fromkeys(("molecule-vault", "variations-molecule"), 9),
     **dict.fromkeys(("integration-extra", "regressions", "variations"), 11),
@@ -232,7 +236,7 @@ ALL_LANES: list[list[str]] = [
         *("molecule-alerts", "molecule", "drills", "modules", "integration"),
     ],
     ["rebuild", "sites", "failover", "fleet", "demo", "newest-ansible"],
-    ["controllers", "rebuild-vault", "sites-vault"],
+    ["controllers", "rebuild-vault", "sites-vault", "drill-estate"],
     ["unit-all", "integration-extra-vault", "molecule-vault", "integration-vault"],
     ["ruff", "mypy", "lint", "sanity", "docs"],
 ]
@@ -243,7 +247,7 @@ PYTEST_LAYERS = {
     *("unit-1", "unit-2", "unit-slow", "unit-all", "modules"),
     *("integration", "integration-vault", "integration-extra", "integration-extra-vault"),
     *("drills", "failover", "pki", "month", "kubernetes", "logs", "sites", "sites-vault", "other-servers"),
-    *("rebuild", "rebuild-vault", "upgrade", "controllers", "fleet"),
+    *("rebuild", "rebuild-vault", "upgrade", "controllers", "fleet", "drill-estate"),
     *("variations", "variations-sites", "variations-sites-vault"),
 }
 

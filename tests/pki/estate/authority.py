@@ -27,12 +27,15 @@ class Authority:
     def __init__(self, address, host_names):
         self.url = f"https://{address}:{PORT}"
         self.token = ""
+        self.recovery_keys = []
         self._address = address
         self._host_names = host_names
 
     def initialize(self):
         wait_for("OpenBao answers", lambda: self._answers("sys/seal-status"), 120)
-        self.token = self._write("sys/init", recovery_shares=1, recovery_threshold=1)["root_token"]
+        keys = self._write("sys/init", recovery_shares=1, recovery_threshold=1)
+        self.token = keys["root_token"]
+        self.recovery_keys = keys["recovery_keys_base64"]
         self.wait_active()
 
     def wait_active(self):
@@ -60,9 +63,9 @@ class Authority:
         for mount in ("pki_int", "pki"):
             self._request("DELETE", f"sys/mounts/{mount}")
 
-    def create_renewal_token(self):
+    def create_renewal_token(self, **options):
         self._write("sys/policies/acl/renew", policy=f'path "{ISSUE}" {{ capabilities = ["update"] }}')
-        return self._write("auth/token/create-orphan", policies=["renew"])["auth"]["client_token"]
+        return self._write("auth/token/create-orphan", policies=["renew"], **options)["auth"]["client_token"]
 
     def issue(self, name, **options):
         return self._write(ISSUE, common_name=name, **options)

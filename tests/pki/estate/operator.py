@@ -5,20 +5,16 @@
 
 from __future__ import annotations
 
-import os
 import re
-import sys
-from pathlib import Path
 
 import yaml
-from lab.binaries import OPENBAO, binary
-from lab.hosts import wheels
 from lab.operator_shell import type_command
-from lab.playbook import ROOT, Playbook
+from lab.playbook import Playbook
 
 from .authority import NEW_ROOT, OLD_ROOT
 from .plan import Procedure
 from .site import FILES
+from .tools import install_tools
 
 _SETTING = re.compile(r"^\s+(ca_rotation_\w+: .*)$")
 _BRIEF = "custodes.security_dr.brief"
@@ -94,21 +90,9 @@ class Operator:
 
     def _install_tools(self, directory):
         """Provide the collection and the program `bao`, and return the operator's environment."""
-        collection = directory / "ansible_collections/custodes/security_dr"
-        collection.parent.mkdir(parents=True)
-        collection.symlink_to(Path(os.environ.get("ESTATE_CHECKOUT") or ROOT).resolve())
-        (directory / "bao").symlink_to(binary(OPENBAO))
-        # The output keeps Ansible's default format. The other settings only save CPU time.
-        config = directory / "ansible.cfg"
-        config.write_text(f"[defaults]\ncollections_path = {directory}\ninternal_poll_interval = 0.01\n")
         return {
-            "ANSIBLE_CONFIG": str(config),
-            "ANSIBLE_PIPELINING": "1",
-            "PATH": os.pathsep.join([str(directory), str(Path(sys.executable).parent), os.environ["PATH"]]),
+            **install_tools(directory),
             "PWD": str(self.home),
-            "PYTHONPATH": "",
-            "PIP_NO_INDEX": "1",
-            "PIP_FIND_LINKS": str(wheels()),
             "VAULT_ADDR": self._site.authority.url,
             "VAULT_CACERT": str(self.ca_file),
             "VAULT_TOKEN": self._site.authority.token,

@@ -6,16 +6,14 @@
 from __future__ import annotations
 
 import json
-import secrets
 import time
 from pathlib import Path
 
 from lab import pki
-from lab.binaries import OPENBAO, binary
 from lab.hosts import debs
 from lab.processes import LabError
 
-from . import configs
+from . import configs, machines
 from .authority import DOMAIN, ISSUE, OLD_ROOT, Authority
 from .configs import CA_FILES, CRL_FILES, IDENTITY, MUTUAL_PORTS
 from .plan import Trust
@@ -25,32 +23,14 @@ HOSTS = ("client", "bao", "nginx", "haproxy")
 FILES = Path(__file__).with_name("files")
 LEDGER = "/run/ledger"
 _UNITS = {"client": "", "bao": "openbao", "nginx": "nginx", "haproxy": "haproxy"}
-_INSTALL_PACKAGE = """
-echo 'deb [trusted=yes] file:/srv/debs ./' > /etc/apt/sources.list
-apt-get update -qq
-DEBIAN_FRONTEND=noninteractive apt-get install --yes -qq --no-install-recommends "$1"
-"""
-_INSTALL_VAULT = f"""
-useradd --system openbao
-install /srv/bao /usr/local/bin/bao
-chgrp openbao {IDENTITY}
-systemctl enable --quiet --now openbao
-"""
 
 
 def list_mounts(directory):
     """Return the mounts for hosts with this directory."""
-    outgoing = directory / "outgoing"
-    outgoing.mkdir(parents=True)
-    return {
-        outgoing: "/srv/outgoing",
-        FILES: "/srv/estate",
-        binary(OPENBAO): "/srv/bao",
-        debs("nginx", "haproxy"): "/srv/debs",
-    }
+    return {**machines.list_mounts(directory), FILES: "/srv/estate", debs("nginx", "haproxy"): "/srv/debs"}
 
 
-class Site:
+class Site(machines.Machines):
     """The hosts of one estate.
 
     Attributes:
@@ -59,8 +39,8 @@ class Site:
     """
 
     def __init__(self, plan, hosts, directory):
+        super().__init__(hosts)
         self.plan = plan
-        self.hosts = hosts
         self.authority = Authority(self.address("bao"), HOSTS)
         self.old_root = ""
         self._other_authority = pki.Authority(directory / "other-ca", "other CA")
@@ -75,7 +55,7 @@ class Site:
         self.old_root = self.authority.read_root(OLD_ROOT)
         token = self.authority.create_renewal_token()
         for host in ("nginx", "haproxy"):
-            self.shell(host, _INSTALL_PACKAGE, host)
+            self.install_packages(host, host)
         for host in HOSTS:
             self._install_identity(host, token)
             self._install_trust(host)
@@ -95,11 +75,6 @@ class Site:
         roots = configs.find_roots("client", self.plan.client)
         self.start_unit("client", "shop", "/srv/estate/client_loop.py", LEDGER, roots, IDENTITY, *servers)
 
-    def start_unit(self, host, name, *python_arguments):
-        unit = f"[Service]\nExecStart=/usr/bin/python3 {' '.join(python_arguments)}\n"
-        self.write(host, f"/etc/systemd/system/{name}.service", unit)
-        self.hosts.run(host, "systemctl", "start", name)
-
     def restart_vault(self):
         """Restart OpenBao, and return the monotonic times of the start and the end of its outage."""
         start = time.monotonic()
@@ -111,31 +86,10 @@ class Site:
         """Return the certificate and the intermediate of each host."""
         return {host: self.hosts.run(host, "sed", "-n", "/BEGIN CERTIFICATE/,$p", IDENTITY) for host in HOSTS}
 
-    def address(self, host):
-        return self.hosts.host(host).address
-
-    def shell(self, host, script, *arguments):
-        return self.hosts.run(host, "sh", "-ec", script, "sh", *arguments)
-
-    def read(self, host, path):
-        return self.hosts.run(host, "cat", path)
-
-    def write(self, host, path, text, mode="644"):
-        # The text can be a key, so it passes through a file instead of the command line.
-        source = self.hosts.directory / "outgoing" / "file"
-        pki.write_private(source, text.encode())
-        script = 'mkdir -p "${2%/*}"; cat /srv/outgoing/file > "$2"; chmod "$1" "$2"'
-        self.shell(host, script, mode, path)
-        source.unlink()
-
     def _start_vault(self):
         """Start OpenBao with a certificate of the other CA, because its own CA does not exist yet."""
         certificate, key = self._other_authority.issue("bao", [self.address("bao")])
-        self.write("bao", IDENTITY, key.read_text() + certificate.read_text(), "640")
-        self.write("bao", "/etc/openbao/openbao.env", f"SEAL_KEY={secrets.token_hex(32)}\n", "600")
-        self.write("bao", "/etc/openbao/openbao.hcl", configs.render_vault(self.address("bao"), None))
-        self.write("bao", "/etc/systemd/system/openbao.service", configs.VAULT_UNIT)
-        self.shell("bao", _INSTALL_VAULT)
+        self.start_vault(certificate, key)
         self.authority.initialize()
 
     def _install_identity(self, host, token):
