@@ -80,6 +80,8 @@ def reset(machines):
         machines.hosts.run(host, "systemctl", "start", *PACKAGES)
     wait_for("each Prometheus scrapes all targets", lambda: all(_scrapes_all(machines, host) for host in MONITORS), 120)
     wait_for("the Alertmanagers are a cluster", lambda: all(_has_peers(machines, host) for host in MONITORS), 120)
+    # Without data, PrometheusNotIngesting is pending until the first scrape.
+    wait_for("no alert is pending or firing", lambda: not list_alerts(machines), 120)
 
 
 def list_alerts(machines):
