@@ -37,7 +37,7 @@ class ActionModule(Action):
         """Run the task."""
         super().run(tmp, task_vars)
         options, task_vars = self.validate_argument_spec(argument_spec=SPEC)[1], task_vars or {}
-        settings = plan_values.read_settings(options["settings"], task_vars["hostvars"])
+        settings = plan_values.read_settings(to_plain(options["settings"]), task_vars["hostvars"])
         given = to_plain(options["variables"])
         try:
             recovery = {name: given[name] or None for name in ("store", "other_stores", "age_identity")}

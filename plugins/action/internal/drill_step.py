@@ -32,7 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Json, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import marker_search
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import explain_missing_search
 
@@ -57,7 +57,7 @@ class ActionModule(Action):
         options, variables = self.validate_argument_spec(SPEC, required_if=REQUIRED_IF)[1], task_vars or {}
         result: Json = {"changed": False}
         try:
-            settings = read_settings(options["settings"], variables["hostvars"])
+            settings = read_settings(to_plain(options["settings"]), variables["hostvars"])
             if options["phase"] == "check":
                 if "logs" in settings.scope and not (settings.logs_primary and settings.logs_secondary):
                     settings = replace(
