@@ -1,0 +1,122 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the local copy: the file to which Fluent Bit writes every line as ``TAG: [TIME, JSON]``, and its archives."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import os
+import re
+import zlib
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field
+from typing import IO, Any, NamedTuple, Optional
+
+from ...base.disk.files import explain
+from ...base.disk.paths import open_for_reading
+from ...base.errors import LogsError
+from ..config.outputs import LOCAL
+from ..host.installed import Installed
+from .period import SECOND, Period
+
+_START = re.compile(rb"([^\s:]+): \[(\d{1,10})\.(\d{9}), (?=\{)")
+_END = b"]\n"
+_ARCHIVE = r"\.\d{8}_\d{6}(_[0-9a-f]{8})?(\.gz)?"
+_CLOCK_TOLERANCE = 3600
+"""A sender's clock can be ahead, so a file can have lines from after its last change."""
+_DECODER = json.JSONDecoder(strict=False)
+
+
+class Line(NamedTuple):
+    """A line of the local copy. `time` is in nanoseconds since the epoch, and `text` is the record as JSON."""
+
+    tag: bytes
+    time: int
+    text: bytes
+
+    def parse(self) -> dict[str, Any]:
+        """Return the record. Raises ValueError and RecursionError."""
+        record: dict[str, Any] = _DECODER.decode(self.text.decode(errors="replace"))
+        return record
+
+
+def parse_line(raw: bytes) -> Optional[Line]:
+    """Return a line that ends with its line break, or None if it is damaged or incomplete."""
+    match = _START.match(raw)
+    if not match or not raw.endswith(_END):
+        return None
+    return Line(match[1], int(match[2] + match[3]), raw[match.end() : -len(_END)])
+
+
+def locate(installed: Installed) -> str:
+    """Return the path of the file that Fluent Bit writes to now."""
+    output = installed.outputs[LOCAL]
+    return f"{installed.root}{output['path']}/{output['file']}"
+
+
+@dataclass
+class LocalCopy:
+    """The file at `path` with its archives. `read` sets the other attributes.
+
+    Attributes:
+        begins_at: the time of the first line that is left, or None if there is none.
+        damaged: a sentence for each file that could not be read whole.
+    """
+
+    path: str
+    begins_at: Optional[int] = None
+    damaged: list[str] = field(default_factory=list)
+
+    def read(self, period: Period) -> Iterator[Line]:
+        """Yield the lines of a period, in the order in which they were written. Raises LogsError."""
+        self.begins_at, self.damaged = None, []
+        with ExitStack() as stack:
+            for name, file in self._open_all(stack):
+                is_older = os.fstat(file.fileno()).st_mtime + _CLOCK_TOLERANCE < period.start / SECOND
+                for line in self._read_file(name, file):
+                    if self.begins_at is None:
+                        self.begins_at = line.time
+                    if is_older:
+                        break
+                    if period.start <= line.time < period.end:
+                        yield line
+
+    def _open_all(self, stack: ExitStack) -> list[tuple[str, IO[bytes]]]:
+        """Return the files, oldest first. They are opened together, so that a rotation takes none away."""
+        directory, current = os.path.split(self.path)
+        files: dict[str, IO[bytes]] = {}
+        try:
+            # If Fluent Bit rotates this file meanwhile, its lines are read twice, which changes no count.
+            with suppress(FileNotFoundError):
+                files[current] = stack.enter_context(open_for_reading(self.path))
+            for name in sorted(os.listdir(directory)):
+                # While Fluent Bit compresses an archive, only the plain one is complete.
+                if re.fullmatch(re.escape(current) + _ARCHIVE, name) and name.removesuffix(".gz") not in files:
+                    files.update(_open_archive(directory, name, stack))
+        except OSError as error:
+            raise LogsError(f"Cannot read the local copy in {directory}: {explain(error)}.") from error
+        return sorted(files.items(), key=lambda item: (item[0] == current, os.fstat(item[1].fileno()).st_mtime_ns))
+
+    def _read_file(self, name: str, file: IO[bytes]) -> Iterator[Line]:
+        unreadable = 0
+        try:
+            for raw in gzip.GzipFile(fileobj=file) if name.endswith(".gz") else file:
+                if line := parse_line(raw):
+                    yield line
+                elif raw.endswith(b"\n"):
+                    unreadable += 1
+        except (OSError, EOFError, zlib.error) as error:
+            self.damaged.append(f"The end of {name} cannot be read: {error}.")
+        if unreadable:
+            self.damaged.append(f"{name} has {unreadable} damaged lines.")
+
+
+def _open_archive(directory: str, name: str, stack: ExitStack) -> dict[str, IO[bytes]]:
+    """Fluent Bit may have compressed or deleted the archive since the listing."""
+    for candidate in (name, f"{name}.gz"):
+        with suppress(FileNotFoundError):
+            return {candidate: stack.enter_context(open_for_reading(os.path.join(directory, candidate)))}
+    return {}
