@@ -37,16 +37,23 @@
     else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}
   strategy: ansible.builtin.linear
   become: "{{ not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('') }}"
+  # The role gathers the facts that it needs for a package repository.
+  gather_facts: false
   vars:
     __log_pipeline_query_host: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
     __log_pipeline_searches: "{{ lookup('custodes.security_dr._log_backends', 'searches', query_host=__log_pipeline_query_host) }}"
+    __log_pipeline_verifies_hosts: "{{ fluent_bit_state != 'absent' and not fluent_bit_manifest and not fluent_bit_kubernetes }}"
   pre_tasks:
     - name: Fail if the settings do not describe two backends to search
       ansible.builtin.fail:
         msg: "Cannot verify log delivery. {{ __log_pipeline_searches.problem }} Nothing was changed."
-      when:
-        - fluent_bit_state | default('present') != 'absent' and not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('')
-        - __log_pipeline_searches.problem | length > 0
+      when: __log_pipeline_verifies_hosts and __log_pipeline_searches.problem | length > 0
+
+    - name: Check that an input can take the marker line
+      custodes.security_dr.log_marker:
+        planned_inputs: "{{ fluent_bit_inputs }}"
+        file: "{{ log_pipeline_marker_file | default(omit, true) }}"
+      when: __log_pipeline_verifies_hosts
   roles:
     - role: custodes.security_dr.fluent_bit
 

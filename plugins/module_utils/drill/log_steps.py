@@ -24,6 +24,7 @@ _BACKOFF_FACTOR = 3
 def _log_line(part: RunningPart, step: Step, _outcome: Json) -> None:
     settings, called_at = part.settings, part.clock()
     logged = part.call("log_marker", file=settings.logs_marker_file or None)
+    _judge_inputs(part, step.host, logged.get("inputs", []))
     if "marker" not in logged:
         # In check mode, the host responds without logging a line.
         return
@@ -43,6 +44,18 @@ def _log_line(part: RunningPart, step: Step, _outcome: Json) -> None:
         return
     found = _search_logs(part, line, [settings.logs_secondary], settings.logs_objective)
     part.add_result(step.subject, results.logs_result([line], [found], settings.logs_secondary["name"]))
+
+
+def _judge_inputs(part: RunningPart, host: str, rows: list[Json]) -> None:
+    """The marker takes one input, so it would arrive although another input reads nothing."""
+    errors = []
+    for row in rows:
+        if row["is_wrong"]:
+            errors.append(row["problem"])
+        elif row["problem"]:
+            part.record({"findings": [f"Fluent Bit on {host} may miss lines. {row['problem']:.500}"]})
+    if errors:
+        raise DrillError(" ".join(errors))
 
 
 def _hold_fault(part: RunningPart, _step: Step, _outcome: Json) -> None:

@@ -39,20 +39,6 @@
     state: "{{ fluent_bit_state }}"
   register: __fluent_bit_configured
 
-- name: Fail in check mode if a real run would not find Fluent Bit
-  ansible.builtin.fail:
-    msg: >-
-      {{ fluent_bit_binary }} does not exist. Install Fluent Bit 5.1 or newer, set fluent_bit_install so that the role installs it,
-      or set fluent_bit_binary to its path. Nothing was changed.
-  when: fluent_bit_state == 'present' and not __fluent_bit_configured.validated and not fluent_bit_install | bool
-
-- name: Check whether the timer of the dead-letter queue is installed
-  ansible.builtin.stat:
-    path: /etc/custodes/dead-letters.json
-    get_checksum: false
-  register: __fluent_bit_timer
-  when: not __fluent_bit_needs_timer
-
 - name: Install or remove the timer that limits the dead-letter queue
   custodes.security_dr.agent_service:
     command: dead-letters
@@ -68,4 +54,5 @@
       custodes-dead-letters.service: "{{ lookup('ansible.builtin.template', 'custodes-dead-letters.service') }}"
       custodes-dead-letters.timer: "{{ lookup('ansible.builtin.template', 'custodes-dead-letters.timer') }}"
     state: "{{ 'present' if __fluent_bit_needs_timer else 'absent' }}"
+  # If the timer is not needed, find_timer.yml has run.
   when: __fluent_bit_needs_timer or __fluent_bit_timer.stat.exists

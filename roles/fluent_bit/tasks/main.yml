@@ -1,19 +1,24 @@
 ---
-- name: Install Fluent Bit
-  ansible.builtin.import_tasks: install.yml
-  when: __fluent_bit_on_hosts and fluent_bit_install | bool and fluent_bit_state == 'present'
+# The includes are dynamic, so that Ansible prints no task that a host does not need. Also, indices.yml and manifest.yml
+# use run_once. If a `when` condition on the role skipped the first host, Ansible would skip imported tasks for all hosts.
 
-# The first line would create an index with the default mapping. This file uses run_once, see below.
-- name: Set up the indices before Fluent Bit writes to them
-  ansible.builtin.include_tasks: indices.yml
-  when: fluent_bit_indices | length > 0 and fluent_bit_state == 'present'
+# Ansible does not keep the order of these files if the hosts need different ones.
+- name: Prepare the package, the indices and the timer
+  ansible.builtin.include_tasks: "{{ __fluent_bit_preparation }}"
+  loop: "{{ __fluent_bit_preparations | selectattr('is_needed') | map(attribute='file') | list }}"
+  loop_control:
+    loop_var: __fluent_bit_preparation
+  vars:
+    __fluent_bit_preparations:
+      - file: install.yml
+        is_needed: "{{ __fluent_bit_on_hosts and fluent_bit_install | bool and fluent_bit_state == 'present' }}"
+      # The first line would create an index with the default mapping.
+      - file: indices.yml
+        is_needed: "{{ fluent_bit_indices | length > 0 and fluent_bit_state == 'present' }}"
+      - file: find_timer.yml
+        is_needed: "{{ __fluent_bit_on_hosts and not __fluent_bit_needs_timer }}"
 
-- name: Configure and verify Fluent Bit, or remove it
-  ansible.builtin.import_tasks: configure.yml
-  when: __fluent_bit_on_hosts
-
-# Do not use import_tasks here, because manifest.yml uses run_once. If a `when` condition on the role skipped the first host,
-# Ansible would skip the imported tasks for all hosts.
-- name: Write the configuration for Kubernetes
-  ansible.builtin.include_tasks: manifest.yml
-  when: not __fluent_bit_on_hosts
+- name: Configure or remove Fluent Bit, on the host or for Kubernetes
+  ansible.builtin.include_tasks: "{{ __fluent_bit_host_tasks if __fluent_bit_on_hosts else 'manifest.yml' }}"
+  vars:
+    __fluent_bit_host_tasks: "{{ 'check.yml' if ansible_check_mode else 'configure.yml' }}"
