@@ -77,6 +77,8 @@ options:
       - Local copy of all lines, written to C(all.log) in the C(path) directory (default C(/var/lib/fluent-bit/local)).
         Fluent Bit rotates the file when it reaches C(max_bytes) (default 100 MB). C(keep) is the number of rotated
         files to keep (default 10). An upgraded installation keeps its directory.
+      - With the default of C(keep) and with a dead-letter queue, Fluent Bit compresses the rotated files and keeps more
+        of them. The timer of the dead-letter queue limits their size.
     type: dict
     default: {}
     aliases: [buffer]

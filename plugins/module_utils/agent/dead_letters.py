@@ -28,7 +28,7 @@ class DeadLetters:
         mode = parser.add_mutually_exclusive_group(required=True)
         mode.add_argument("--list", "--last", action="store_true", help="print the size of each output's dead letters")
         mode.add_argument("--replay", metavar="OUTPUT", help="send this output's dead letters to it again")
-        mode.add_argument("--run", action="store_true", help="enforce the size limit, as the service does")
+        mode.add_argument("--run", action="store_true", help="enforce the size limits, as the service does")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
         parser.add_argument(
             "--batch-bytes", type=int, default=250_000, metavar="N", help="size of a request; default: %(default)s"
@@ -56,6 +56,7 @@ class DeadLetters:
                     return 0 if job.replay(queue, options.replay, options.batch_bytes) else 1
                 if options.run:
                     job.enforce_limit(queue)
+                    job.limit_local_copy()
                 else:
                     job.list_sizes(queue, as_json=options.json)
         except CustodesError as error:

@@ -16,7 +16,7 @@ from .config import fluent_bit, listeners, option_types, origin, s3, snippet, va
 from .config.formats import PARSERS_FILE
 from .config.inputs import UNIT
 from .config.outputs import PRIMARY, SECONDARY
-from .host import ca_files, defaults, dry_run, preflight, rotation, takeover
+from .host import ca_files, defaults, disk, dry_run, preflight, rotation, takeover
 from .host.install import UNITS_DIRECTORY, CommandRunner, File, Installation, environment_file, metrics_ready
 from .pods import chart, kubernetes
 
@@ -118,6 +118,7 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
     elif is_for_chart:
         params = ca_files.use_copies({**params, "config_directory": chart.CONFIG_DIRECTORY}, None)
     options, type_warnings = _build_options(_fill_in(params, defaults.choose(params, root)))
+    options, disk_warnings = disk.fit_local_copy(options, host_root)
     preflight.validate_options(options, secrets if is_on_host else None, host_root)
     options, duplicate_warnings = rotation.exclude_rotated(options, host_root)
     installed = defaults.read_installed(params, root) if is_on_host else ""
@@ -126,6 +127,7 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
     sections = fluent_bit.build_sections(options)
     warnings = [
         *preflight.warnings(options["outputs"]),
+        *disk_warnings,
         *duplicate_warnings,
         *position_warnings,
         *listeners.warnings(options["inputs"]),

@@ -37,6 +37,7 @@ fluent_bit_queue_max_bytes: >-
 fluent_bit_storage_directory: /var/lib/fluent-bit/storage
 
 # The file all.log is a local copy of all log lines. These options set its directory, its maximum size, and the number of rotated files to keep.
+# With the default number, a host compresses the rotated files instead, and keeps enough of them to outlast a full queue.
 fluent_bit_local_directory: >-
   {{ lookup('custodes.security_dr.renamed', 'fluent_bit_local_directory',
   default=__fluent_bit_defaults.local_directory | default('/var/lib/fluent-bit/local')) }}

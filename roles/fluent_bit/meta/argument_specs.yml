@@ -92,7 +92,9 @@ argument_specs:
         type: int
         default: 100000000
       fluent_bit_local_keep:
-        description: Number of rotated local files to keep.
+        description:
+          - Number of rotated local files to keep, without compression.
+          - With the default, a host that has a dead-letter queue compresses the files instead, and keeps enough of them to outlast a full queue.
         type: int
         default: 10
       fluent_bit_metrics_listen:

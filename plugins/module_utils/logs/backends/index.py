@@ -81,7 +81,7 @@ def ensure(api: Api, wanted: Wanted, check_mode: bool, sleep: Callable[[float], 
     done: list[str] = []
     warnings: list[str] = []
     try:
-        product = "opensearch" if api("GET", "/")["version"].get("distribution") == "opensearch" else "elasticsearch"
+        product = _identify_product(api("GET", "/"))
         steps = _plan(api, wanted, product, warnings)
         if not check_mode:
             for description, method, path, body in steps:
@@ -95,6 +95,12 @@ def ensure(api: Api, wanted: Wanted, check_mode: bool, sleep: Callable[[float], 
         raise LogsError(f"Cannot set up the index {wanted.name}. {reason} {outcome}") from error
     changes = [step[0] for step in steps]
     return {"changed": bool(steps), "changes": changes, "product": product, "warnings": warnings}
+
+
+def _identify_product(about: Mapping[str, Any]) -> str:
+    # In its compatibility mode, OpenSearch omits the distribution. Its tagline still names it.
+    is_opensearch = about["version"].get("distribution") == "opensearch" or "OpenSearch" in about.get("tagline", "")
+    return "opensearch" if is_opensearch else "elasticsearch"
 
 
 def _validate(wanted: Wanted) -> None:

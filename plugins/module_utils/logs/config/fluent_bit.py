@@ -24,6 +24,7 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
             inputs: a list with `type` (one of INPUTS), `path`, `exclude`, and for the journal `read_from_tail`, a bool.
             outputs: the backend options for build_output(), keyed by PRIMARY and SECONDARY.
             local_file: `path` of the directory, `max_bytes` of one file, and `keep`, the number of rotated files.
+                `is_plain` forbids compression, and `archives` overrides the number of compressed files.
             queue_max_bytes: size limit of each output's queue.
             dead_letter_max_bytes: size limit of the dead-letter queue; 0 turns it off.
             s3: the options for s3.build_outputs().

@@ -23,7 +23,7 @@ from typing import Any
 from urllib.parse import quote, urlsplit
 
 from ...base.errors import LogsError
-from . import index_names, s3
+from . import index_names, local_file, s3
 from .formats import Section
 from .lua import build_lua_filter
 from .queues import CONNECTIONS, get_retry_limit
@@ -65,8 +65,7 @@ _LABEL_VALUE = re.compile(r"[^,\"]+")
 def build_outputs(options: Mapping[str, Any]) -> list[Section]:
     """Return one section per output. See fluent_bit.build_sections() for `options`. Raises LogsError."""
     backends = [_build_backend(alias, options) for alias in (PRIMARY, SECONDARY)]
-    limit = int(options["queue_max_bytes"])
-    return [*backends, _build_local_file(options["local_file"], limit), *s3.build_outputs(options)]
+    return [*backends, _build_local_file(options), *s3.build_outputs(options)]
 
 
 def build_filters(outputs: Iterable[Section]) -> list[Section]:
@@ -88,12 +87,9 @@ def _build_queue(alias: str, limit: int) -> Section:
     return {"alias": alias, "retry_limit": "no_limits", "storage.total_limit_size": str(limit)}
 
 
-def _build_local_file(spec: Mapping[str, Any], limit: int) -> Section:
-    return {
-        "name": "file", "match": "*", "path": spec["path"], "file": "all.log", "mkdir": "true",
-        "rotate": "on", "rotate_max_size": str(int(spec.get("max_bytes") or 100_000_000)),
-        "rotate_max_files": int(spec.get("keep") or 10), "rotate_gzip": "off", **_build_queue(LOCAL, limit),
-    }  # fmt: skip
+def _build_local_file(options: Mapping[str, Any]) -> Section:
+    file = {"name": "file", "match": "*", "path": options["local_file"]["path"], "file": "all.log", "mkdir": "true"}
+    return {**file, **local_file.build_rotation(options), **_build_queue(LOCAL, int(options["queue_max_bytes"]))}
 
 
 def apply_preset(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:

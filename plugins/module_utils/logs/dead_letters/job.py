@@ -23,6 +23,8 @@ from ...base.text import escape_line
 from ...base.times import format_utc
 from ...base.untrusted import MAX_BYTES
 from ..config import formats
+from ..host import archives
+from ..host.installed import read_secrets
 from . import queue as dead_letters
 from . import replay
 
@@ -76,6 +78,13 @@ class Job(NamedTuple):
         if self.metrics_file:
             textfile.write(self.metrics_file, dead_letters.render_metrics(queue))
 
+    def limit_local_copy(self) -> None:
+        """Delete the oldest archives of the local copy above their size limit."""
+        # Without a configuration, Fluent Bit writes no archives.
+        if os.path.exists(self.fluent_bit_config):
+            for output in self._read_outputs():
+                archives.prune(output)
+
     def list_sizes(self, queue: Directory, *, as_json: bool) -> None:
         """Print the size of the dead letters by output."""
         letters = dead_letters.list_sealed(queue)
@@ -89,7 +98,7 @@ class Job(NamedTuple):
 
     def replay(self, queue: Directory, output: str, batch_bytes: int) -> bool:
         """Replay the dead letters of an output, and print the progress. Return whether all were delivered."""
-        sender = replay.Sender(queue, self.binary, self._find_output(output), self._read_secrets())
+        sender = replay.Sender(queue, self.binary, self._find_output(output), read_secrets(self.fluent_bit_config))
         delivered, is_complete = 0, True
         with locked(queue.path, "replay"):
             for step in replay.replay(queue, output, sender.send, batch_bytes):
@@ -100,18 +109,15 @@ class Job(NamedTuple):
         self._write(f"Replayed {delivered} lines to {output}.{rest}")
         return is_complete
 
+    def _read_outputs(self) -> list[formats.Section]:
+        return formats.parse_sections(read_regular(self.fluent_bit_config, MAX_BYTES).decode(), "outputs")
+
     def _find_output(self, alias: str) -> formats.Section:
-        outputs = formats.parse_sections(read_regular(self.fluent_bit_config, MAX_BYTES).decode(), "outputs")
+        outputs = self._read_outputs()
         by_alias = {output.get("alias"): output for output in outputs if output.get("name") != "s3"}
         if alias not in by_alias:
             raise LogsError(f"Unknown output {alias!r:.60}. Valid outputs: {', '.join(map(str, by_alias))}.")
         return by_alias[alias]
-
-    def _read_secrets(self) -> dict[str, str]:
-        """Return the variables that install.environment_file() wrote."""
-        text = read_regular(os.path.join(os.path.dirname(self.fluent_bit_config), "custodes.env"), MAX_BYTES).decode()
-        pairs = re.findall(r'(?ms)^(\w+)="((?:\\.|[^"\\])*)"$', text)
-        return {name: re.sub(r"\\(.)", r"\1", value) for name, value in pairs}
 
     def _write(self, line: str) -> None:
         self.out.write(escape_line(line) + "\n")

@@ -15,9 +15,10 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Optional
 
 from ...base.errors import LogsError
+from ..config import fluent_bit, local_file
 from ..config.queues import CHUNK_BYTES, MAX_WAITING_CHUNKS, parse_size
 
 MAX_RESERVE_BYTES = 1_000_000_000
@@ -50,8 +51,10 @@ def list_claims(sections: Mapping[str, Any]) -> Iterator[Claim]:
             yield _claim_chunks(f"the {name} uploads", output["store_dir"], "*", output["store_dir_limit_size"])
         if "rotate_max_size" in output:
             # Fluent Bit rotates the file after the chunk that exceeds the limit.
-            count, size = int(output["rotate_max_files"]) + 1, _parse_size(output["rotate_max_size"]) + CHUNK_BYTES
-            yield Claim(f"the {name} files", output["path"], f"{output['file']}*", count * size, count)
+            file_bytes = _parse_size(output["rotate_max_size"]) + CHUNK_BYTES
+            size = local_file.count_full_files(output) * file_bytes
+            inodes = int(output["rotate_max_files"]) + 1
+            yield Claim(f"the {name} files", output["path"], f"{output['file']}*", size, inodes)
 
 
 def _claim_chunks(purpose: str, directory: str, pattern: str, limit: Any) -> Claim:
@@ -77,6 +80,27 @@ def problems(sections: Mapping[str, Any], root: str) -> list[str]:
         return [message for device, claims in claims_by_device.items() for message in _check(device, claims)]
     except OSError as error:
         return [f"Cannot check the free disk space of {error.filename}: {error.strerror}."]
+
+
+def fit_local_copy(options: Mapping[str, Any], root: Optional[str]) -> tuple[dict[str, Any], list[str]]:
+    """Return the options with a smaller local copy and a warning, if only that copy fits the disk. Raises LogsError.
+
+    Args:
+        options: as for fluent_bit.build_sections().
+        root: the directory that is used as "/". None if the files are on other hosts.
+    """
+    spec = options["local_file"]
+    if root is None or not problems(fluent_bit.build_sections(options), root):
+        return dict(options), []
+    for smaller in ({"archives": local_file.MIN_ARCHIVES}, {"is_plain": True}):
+        fitted = {**options, "local_file": {**spec, **smaller}}
+        if not problems(fluent_bit.build_sections(fitted), root):
+            warning = (
+                f"The local copy in {spec['path']} may lack lines that a full queue drops, because the disk has no "
+                "room for a larger copy. Free some space, and run this task again."
+            )
+            return fitted, [warning]
+    return dict(options), []
 
 
 def _find_existing(directory: str) -> str:

@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read a Fluent Bit configuration that this collection did not write, far enough to name its inputs and outputs.
+"""Read a Fluent Bit configuration that this collection did not write, far enough to name its plugins and fields.
 
-Hosts have no YAML library, so the YAML format is read line by line. No value that may be a secret is returned.
+Hosts have no YAML library, so the YAML format is read line by line. Only an Entry may contain a secret.
 """
 
 from __future__ import annotations
@@ -19,7 +19,43 @@ from ...base.disk.files import read_regular
 from ...base.untrusted import MAX_BYTES
 
 _CLASSIC_SECTION = re.compile(r"(?im)^\s*\[(\w+)\]")
-_YAML_LIST = re.compile(r"(?m)^( *)(inputs|outputs|includes): *(?:#.*)?\n((?:(?:\1[ -].*| *(?:#.*)?)\n)*)")
+_YAML_LIST = re.compile(
+    r"(?m)^( *)(inputs|filters|outputs|parsers|includes): *(?:#.*)?\n((?:(?:\1[ -].*| *(?:#.*)?)\n)*)"
+)
+_PROCESSORS = re.compile(r"(?m)^( *)processors:.*\n(?:\1 .*\n)*")
+_PARSERS_FILE = re.compile(r"(?im)^\s*parsers_file:?[ \t]+(\S+)")
+
+
+@dataclass
+class Entry:
+    """The text of one section. `kind` is a plural such as inputs."""
+
+    kind: str
+    text: str = field(repr=False)
+
+    def get(self, option: str) -> str:
+        """Return the first word of an option's value, or "" if the option is not set."""
+        return _find_value(_PROCESSORS.sub("", self.text), option)
+
+    def is_on(self, option: str) -> bool:
+        """Return whether a Boolean option is set to true."""
+        return self.get(option).lower() in ("on", "true", "yes")
+
+    def has_processors(self) -> bool:
+        """Return whether the section has processors, whose options the other methods ignore."""
+        return _PROCESSORS.search(self.text) is not None
+
+    def list_words(self, *options: str) -> list[list[str]]:
+        """Return the words of each value of these options, which may be repeated or have a YAML list."""
+        pattern = rf"(?im)(?:^[ \t]*|[{{,] *)(?:{'|'.join(options)})(?::|[ \t])(.*)((?:\n *- .*)*)"
+        values = []
+        for first, items in re.findall(pattern, _PROCESSORS.sub("", self.text)):
+            # In YAML's flow style, the next option follows on the same line.
+            value = re.split(r", *[\w.]+: | #", first)[0].strip(" \t}")
+            values += value.strip("[]").split(",") if value.startswith("[") else [value]
+            values += re.findall(r"- ([^#\n]*)", items)
+        words = [[word.strip("'\"") for word in value.split()] for value in values]
+        return [one for one in words if one]
 
 
 @dataclass
@@ -33,6 +69,7 @@ class Pipeline:
     inputs: list[str] = field(default_factory=list)
     outputs: list[str] = field(default_factory=list)
     lossy_outputs: list[str] = field(default_factory=list)
+    entries: list[Entry] = field(default_factory=list)
 
 
 def find_config(command: Sequence[str]) -> Optional[str]:
@@ -60,13 +97,12 @@ def _read_file(path: str, root: str, pipeline: Pipeline) -> None:
     if path in pipeline.files:
         return
     pipeline.files.append(path)
-    try:
-        content = read_regular(os.path.realpath(root + path), MAX_BYTES)
-    except OSError:
-        return
-    text = content.decode("utf-8-sig", errors="replace").replace("\r", "") + "\n"
-    parse = _parse_yaml if path.endswith((".yaml", ".yml")) else _parse_classic
-    for kind, entry in parse(text):
+    text = _read_text(root + path)
+    for name in _PARSERS_FILE.findall(text):
+        parsers = os.path.join(os.path.dirname(path), name.strip("'\""))
+        pipeline.entries += [Entry(*parsed) for parsed in _parse(parsers, _read_text(root + parsers))]
+    for kind, entry in _parse(path, text):
+        pipeline.entries.append(Entry(kind, entry))
         if kind == "inputs":
             pipeline.inputs.append(_describe(entry, "path", "port"))
         elif kind == "outputs":
@@ -78,6 +114,18 @@ def _read_file(path: str, root: str, pipeline: Pipeline) -> None:
             pattern = os.path.join(os.path.dirname(path), entry.strip(" \n'\""))
             for included in sorted(glob.glob(root + pattern)):
                 _read_file(included.removeprefix(root), root, pipeline)
+
+
+def _read_text(path: str) -> str:
+    try:
+        content = read_regular(os.path.realpath(path), MAX_BYTES)
+    except OSError:
+        return ""
+    return content.decode("utf-8-sig", errors="replace").replace("\r", "") + "\n"
+
+
+def _parse(path: str, text: str) -> Iterator[tuple[str, str]]:
+    return _parse_yaml(text) if path.endswith((".yaml", ".yml")) else _parse_classic(text)
 
 
 def _parse_classic(text: str) -> Iterator[tuple[str, str]]:

@@ -6,6 +6,7 @@
 Fluent Bit 5.1.1 forgets its position in a file `rotate_wait` seconds after the file was renamed. If a path matches the
 new name, or a copy, Fluent Bit ships the file again. The `files` inputs therefore exclude the names that logrotate
 produces. A wrong exclusion loses lines, whereas a missing one only duplicates them, so every doubt leads to a warning.
+For the files that other programs rename, see positions.py.
 
 Fluent Bit expands `path` with glob(3), where * stops at a slash. It matches `exclude_path` with fnmatch(3), where *
 does not.
@@ -27,7 +28,7 @@ from typing import Any, NamedTuple, Optional
 from ...base.disk import service_paths
 from ...base.errors import FileError
 from ..config import file_patterns, inputs
-from . import logrotate
+from . import logrotate, positions
 
 SCRIPT = "custodes-rotated.sh"
 MAX_EXCLUSIONS = 400
@@ -47,6 +48,7 @@ _TAIL = re.compile(r"(?m)^ +path:? +'?(.*?)'?\n +exclude_path.*\n(?:.*\n){1,2} +
 _SCRIPT = """\
 # Fluent Bit excludes rotated files. This script links the files that were rotated while Fluent Bit was down, so that it
 # reads their last lines. Run it without an argument before the start, and with the process ID after the start.
+# Before the start, it also makes Fluent Bit keep its position in a renamed file that is not excluded.
 IFS=,
 pid=$1
 seconds=20
@@ -204,14 +206,18 @@ def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str
 
 
 def render_script(options: Mapping[str, Any]) -> Optional[str]:
-    """Return the script that the systemd unit runs around each start, or None if no rotated names are excluded.
+    """Return the script that the systemd unit runs around each start, or None if no input needs it.
 
     Fluent Bit identifies a file by its inode, so it continues a renamed file at the stored position.
     """
-    calls = []
+    calls, triggers = [], []
     for spec in options["inputs"]:
+        if spec["type"] != "files":
+            continue
+        state = spec.get("state") or inputs.get_state_path(spec["path"], options)
+        if command := positions.render_command(f"{state}.db", file_patterns.split(spec["path"])):
+            triggers.append(f'[ -n "$pid" ] || {command}\n')
         if spec.get("rotated"):
-            state = spec.get("state") or inputs.get_state_path(spec["path"], options)
             lists = (
                 file_patterns.split(spec["path"]),
                 spec["rotated"],
@@ -219,7 +225,9 @@ def render_script(options: Mapping[str, Any]) -> Optional[str]:
             )
             arguments = [f"{state}.db", f"{state}.rotated.", *map(",".join, lists), str(MAX_LINKS)]
             calls.append(f"catch_up {shlex.join(arguments)}\n")
-    return _SCRIPT + "".join(calls) if calls else None
+    # The triggers come last, because catch_up needs the time at which Fluent Bit last changed a database.
+    commands = "".join([*calls, *triggers])
+    return _SCRIPT + commands if commands else None
 
 
 def overlap(first: str, second: str) -> bool:

@@ -15,7 +15,7 @@ from ...base.disk.files import read_regular
 from ...base.errors import LogsError
 from ...base.untrusted import MAX_BYTES
 from ..config.inputs import UNIT
-from . import other_config
+from . import changed_fields, other_config
 from .install import UNITS_DIRECTORY, CommandRunner, File
 
 OUR_FILES = ("custodes.yaml", "custodes.conf")
@@ -39,10 +39,13 @@ class Service(NamedTuple):
 
     def read_pipeline(self) -> other_config.Pipeline:
         """Return the pipeline that the service runs, or would run. It is empty without such a service."""
+        return other_config.read(self.read_command(), self.root)
+
+    def read_command(self) -> list[str]:
+        """Return the command that the service runs, or would run."""
         state = self._show("MainPID", "ExecStart")
         configured = re.search(r"argv\[\]=(.*?) ;", state.get("ExecStart", ""))
-        command = self._read_command(state.get("MainPID", "0")) or (configured[1].split() if configured else [])
-        return other_config.read(command, self.root)
+        return self._read_command(state.get("MainPID", "0")) or (configured[1].split() if configured else [])
 
     def is_running(self) -> bool:
         """Return whether the service runs now."""
@@ -64,6 +67,11 @@ class Service(NamedTuple):
             f"{', '.join(pipeline.outputs) or 'none were recognized'}. The old files are kept. To carry the pipeline "
             "over, add its inputs to fluent_bit_inputs, and its parsers, filters and outputs to fluent_bit_snippet."
         )
+        if changes := changed_fields.describe(pipeline.entries):
+            message += (
+                " Queries and alerts no longer find these fields, unless fluent_bit_snippet or an output's options "
+                f"restore them: {'; '.join(changes)}."
+            )
         return [message]
 
     def list_lossy_outputs(self) -> list[str]:

@@ -29,7 +29,15 @@ def pod_options(options: Mapping[str, Any]) -> dict[str, Any]:
     outputs = options["outputs"]
     labeled_outputs = {alias: {**output, "labels": _build_labels(output)} for alias, output in outputs.items()}
     listen = options.get("metrics_listen") or ALL_INTERFACES
-    return {**options, "metrics_listen": listen, "hostname": "${NODE_NAME}", "outputs": labeled_outputs}
+    # A pod has no timer that would limit the size of compressed archives.
+    local_file = {**options["local_file"], "is_plain": True}
+    return {
+        **options,
+        "metrics_listen": listen,
+        "hostname": "${NODE_NAME}",
+        "outputs": labeled_outputs,
+        "local_file": local_file,
+    }
 
 
 def _build_labels(output: Mapping[str, Any]) -> dict[str, str]:

@@ -73,6 +73,18 @@ def test_another_kind_of_server_is_reported(response: Any) -> None:
         index.ensure(Mock(return_value=response), index.Wanted("logs"), False, Mock())
 
 
+@pytest.mark.parametrize(
+    ("tagline", "policies"),
+    [("The OpenSearch Project: https://opensearch.org/", "/_plugins/_ism/"), ("You Know, for Search", "/_ilm/")],
+)
+def test_the_tagline_names_a_server_without_a_distribution(tagline: str, policies: str) -> None:
+    about = {"version": {"number": "7.10.2"}, "tagline": tagline}
+    api = Mock(side_effect=[about, {"index_templates": []}, {}, LogsError("Stopped.")])
+    with pytest.raises(LogsError, match="Stopped"):
+        index.ensure(api, index.Wanted("logs", data_stream=True, retention="7d"), True, Mock())
+    assert api.call_args.args[1].startswith(policies)
+
+
 @pytest.mark.parametrize("product", ["opensearch", "elasticsearch"])
 def test_only_our_policy_is_updated(product: str) -> None:
     def plan(policy: dict[str, Any]) -> list[Any]:

@@ -155,6 +155,7 @@ def test_the_module_installs_the_exclusions_and_removes_an_unused_script(tmp_pat
     manifest = pipeline.configure({**options, "manifest": "/m.yml"}, host.run, check_mode=True, root=str(tmp_path))
     assert "/l/app-[0-9]" not in manifest["config_map"]
     create(tmp_path, "")
+    options["inputs"] = [{"type": "files", "path": "/l/app.log"}]
     pipeline.configure(options, host.run, check_mode=False, root=str(tmp_path))
     assert not (directory / rotation.SCRIPT).exists()
 
@@ -186,8 +187,9 @@ def test_an_edited_path_keeps_its_positions_or_causes_a_warning(tmp_path: Path, 
 def test_many_rotated_files_do_not_block_the_start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rotation, "MAX_LINKS", 2, raising=False)
     spec = {"path": f"{tmp_path}/app*", "rotated": [f"{tmp_path}/app.[0-9]"], "state": f"{tmp_path}/tail"}
+    spec["type"] = "files"
     script = rotation.render_script({"inputs": [spec], "storage_path": str(tmp_path)}) or ""
-    database = Path(script.splitlines()[-1].split()[1])
+    database = tmp_path / "tail.db"
     database.touch()
     os.utime(database, (1000, 1000))
     for number in range(6):

@@ -104,3 +104,55 @@ def test_the_service_restarts_after_the_drop_in_is_removed(host):
     assert host.configure(unit=UNIT)["restarted"]
     commands = host.list_subcommands("systemctl")
     assert commands.index("daemon-reload") < commands.index("restart")
+
+
+FIELDS_CLASSIC = {
+    "/etc/old/main.conf": (
+        "[SERVICE]\n Parsers_File parsers.conf\n[INPUT]\n Name tail\n Key message\n Path_Key source\n Parser web\n"
+        "[INPUT]\n Name systemd\n Lowercase On\n"
+        "[FILTER]\n Name modify\n Rename log text\n Add env hunter2\n Add team hunter2\n"
+        "[OUTPUT]\n Name loki\n Labels job=hunter2, site=hunter2, $a['app']\n Line_Format key_value\n"
+    ),
+    "/etc/old/parsers.conf": "[PARSER]\n Name web\n Regex ^(?<code>\\d+) (?<url>.*)\n",
+}
+FIELDS_YAML = {
+    "/etc/old/main.yaml": (
+        "parsers:\n  - name: web\n    regex: '^(?<code>\\d+) (?<url>.*)'\n"
+        "pipeline:\n  inputs:\n    - name: tail\n      key: message\n      path_key: source\n      parser: web\n"
+        "    - {name: systemd, lowercase: true}\n"
+        "  filters:\n    - name: modify\n      rename: log text\n      add:\n        - env hunter2\n"
+        "        - 'team hunter2'\n"
+        "  outputs:\n    - name: loki\n      labels: job=hunter2, site=hunter2, $a['app']\n"
+        "      line_format: key_value\n"
+    )
+}
+
+
+@pytest.mark.parametrize("files", [FIELDS_CLASSIC, FIELDS_YAML])
+def test_the_run_names_each_field_that_changes_and_no_value(host, files):
+    write(host, files)
+    start(host, next(iter(files)))
+    (warning,) = host.configure(unit=UNIT, check_mode=True)["warnings"]
+    assert warning.partition("restore them: ")[2].split("; ") == [
+        "message becomes log",
+        "source becomes file",
+        "the fields of the parser web (code, url) stay inside the text of the line",
+        (
+            "journal fields have capitals and no leading underscore (message becomes MESSAGE, priority becomes "
+            "PRIORITY, _systemd_unit becomes SYSTEMD_UNIT, _hostname becomes HOSTNAME)"
+        ),
+        "text becomes log",
+        "env is missing",
+        "team is missing",
+        "the label job gets the value fluent-bit",
+        "the label site is missing",
+        "the label app is missing",
+        "each line in Loki becomes JSON, so queries need | json.",
+    ]
+
+
+def test_a_pipeline_with_the_same_fields_names_none(host):
+    write(host, CLASSIC)
+    start(host, "/etc/old/main.conf")
+    (warning,) = host.configure(unit=UNIT, check_mode=True)["warnings"]
+    assert "fields" not in warning

@@ -1,0 +1,61 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Delete the oldest archives of the local copy above their size limit, which Fluent Bit cannot enforce."""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from typing import NamedTuple
+
+from ...base.disk.directories import Directory
+from ...base.disk.files import explain
+from ...base.disk.paths import open_private_directory
+from ...base.errors import LogsError
+from ..config import local_file
+from ..config.formats import Section
+
+SUFFIX = r"\.\d{8}_\d{6}(_[0-9a-f]{8})?(\.gz)?"
+"""The pattern for what Fluent Bit appends to the name of a file that it rotates."""
+
+
+class _Archive(NamedTuple):
+    modified: int
+    name: str
+    size: int
+
+
+def prune(output: Section) -> None:
+    """Enforce the limit of a file output, if it has one. Raises LogsError and FileError."""
+    if not local_file.is_limited_by_timer(output):
+        return
+    try:
+        with open_private_directory(str(output["path"]), create=True) as directory:
+            archives = _list_archives(directory, str(output["file"]))
+            excess = sum(archive.size for archive in archives) - local_file.get_archive_limit(output)
+            for archive in archives:
+                if excess <= 0:
+                    break
+                with suppress(FileNotFoundError):
+                    directory.remove(archive.name)
+                excess -= archive.size
+    except OSError as error:
+        raise LogsError(
+            f"Cannot limit the local copy in {output['path']}: {explain(error)}. It can fill the disk. Fix the cause, "
+            "and run this command again."
+        ) from error
+
+
+def _list_archives(directory: Directory, file: str) -> list[_Archive]:
+    """Return the archives, oldest first. Their names have the local time, which can go back."""
+    archives = []
+    for name in directory.names():
+        if re.fullmatch(re.escape(file) + SUFFIX, name):
+            with suppress(FileNotFoundError):
+                status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
+                archives.append(_Archive(status.st_mtime_ns, name, status.st_size))
+    archives.sort()
+    # While Fluent Bit compresses the newest archive, its plain file has the disk space of the current file.
+    return [archive for archive in archives if f"{archive.name}.gz" != archives[-1].name]
