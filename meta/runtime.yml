@@ -107,6 +107,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._host_detection
     _log_pods:
       redirect: custodes.security_dr.internal._log_pods
+    _log_proof:
+      redirect: custodes.security_dr.internal._log_proof
     _monitoring_assessment:
       redirect: custodes.security_dr.internal._monitoring_assessment
     _monitoring_plan:
@@ -324,6 +326,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._host_detection
     _log_pods:
       redirect: custodes.security_dr.internal._log_pods
+    _log_proof:
+      redirect: custodes.security_dr.internal._log_proof
     _monitoring_assessment:
       redirect: custodes.security_dr.internal._monitoring_assessment
     _monitoring_pods:

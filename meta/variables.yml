@@ -92,7 +92,7 @@ playbooks:
   deploy_log_pipeline:
     roles: [fluent_bit]
     also: [log_pipeline_search, log_pipeline_backends, log_pipeline_hosts, log_pipeline_marker_file, log_pipeline_marker_format, log_pipeline_wait,
-           log_pipeline_query_host, log_pipeline_nodes]
+           log_pipeline_query_host, log_pipeline_nodes, log_pipeline_retention]
   deploy_monitoring:
     roles: [alertmanager_routes, monitoring_rules, vault_canary, watchdog]
     also: [monitoring_prometheus, monitoring_alertmanager, monitoring_ca_cert, monitoring_username, monitoring_password, monitoring_assess_skip,
@@ -205,10 +205,14 @@ playbooks:
     only_reads: true
     also: [fluent_bit_primary, fluent_bit_secondary, fluent_bit_kubernetes]
     variables:
-      log_pipeline_search: "Options that differ from the output's, such as a login for reading: {primary: {token: …}}."
+      log_pipeline_since: "The start of a period whose lines are accounted for: a duration such as 4h, or a time with its zone."
+      log_pipeline_refill: "Whether to send the missing lines of that period. Default: ask, and without a terminal send nothing."
+      log_pipeline_retention: "The time for which each backend keeps lines: {primary: 30d}. Default: that in fluent_bit_indices."
+      log_pipeline_collect: A new file on the controller. The playbook then only collects the lines of the period from the hosts.
+      log_pipeline_search: "Options that differ from the output's, such as a login for reading: {primary: {token: …}}. false leaves a backend out."
       log_pipeline_backends: At least two backends to search instead, in the format of the `backends` option of log_marker_info.
       log_pipeline_hosts: "The hosts to check. Default: all."
-      log_pipeline_marker_file: "A file on the host that Fluent Bit reads. Default: the systemd journal."
+      log_pipeline_marker_file: "A file on the host that Fluent Bit reads. Default: the journal, or else another input."
       log_pipeline_marker_format: "plain, or cri for a file in /var/log/containers. Default: plain."
       log_pipeline_wait: "Seconds to wait for the line. Default: 30."
       log_pipeline_query_host: "The host that queries the backends. Default: localhost, the controller."

@@ -37,8 +37,6 @@
     else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}
   strategy: ansible.builtin.linear
   become: "{{ not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('') }}"
-  # The role gathers the facts that it needs for a package repository.
-  gather_facts: false
   vars:
     __log_pipeline_query_host: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
     __log_pipeline_searches: "{{ lookup('custodes.security_dr._log_backends', 'searches', query_host=__log_pipeline_query_host) }}"

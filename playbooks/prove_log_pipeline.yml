@@ -3,14 +3,11 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.prove_log_pipeline
 #
-# The searches follow from fluent_bit_primary and fluent_bit_secondary. These variables are optional:
-#
-# Its variables are in docs/reference/playbook-variables.md#prove_log_pipeline.
-#
+# With -e log_pipeline_since=4h, it also accounts for every line of that period, and offers to send the missing ones.
+# With -e log_pipeline_collect=FILE too, it only collects those lines from the hosts' local copies.
 # With -e fluent_bit_kubernetes=NAMESPACE, a temporary pod on each node logs the line, and the controller queries the backends.
 #
-#
-# The playbook writes one log line per host, and changes nothing else. If a line is missing, see docs/guides/logs.md.
+# Its variables are in docs/reference/playbook-variables.md#prove_log_pipeline. See docs/guides/logs.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -27,54 +24,57 @@
       register: __custodes_start
       tags: always
 
-- name: Verify log delivery from each host
+- name: Verify log delivery
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: >-
-    {{ '!all' if fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('')
+    {{ 'localhost' if fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('')
     else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
-  vars:
+  vars: &way
     __log_pipeline_query_host: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
-    __log_pipeline_searches: "{{ lookup('custodes.security_dr._log_backends', 'searches', query_host=__log_pipeline_query_host) }}"
+    __log_pipeline_tasks: "{{ lookup('custodes.security_dr._log_backends', 'tasks', query_host=__log_pipeline_query_host).value }}"
   tasks:
-    - name: Fail if the settings do not describe two backends to search
-      ansible.builtin.fail:
-        msg: "Cannot verify log delivery. {{ __log_pipeline_searches.problem }} Nothing was changed."
-      when: __log_pipeline_searches.problem | length > 0
+    - name: Choose the way of the proof
+      ansible.builtin.include_tasks: "tasks/{{ __log_pipeline_tasks }}.yml"
 
-    - name: Log a marker line
-      custodes.security_dr.log_marker:
-        file: "{{ log_pipeline_marker_file | default(omit, true) }}"
-        format: "{{ log_pipeline_marker_format | default('plain') }}"
-      register: __log_pipeline_marker
-      # Writing a test line does not count as a change to the host.
-      changed_when: false
+    - name: Show the result
+      custodes.security_dr._log_proof:
+        step: report
+      register: __log_proof_verdict
+      when: __log_pipeline_tasks in ['prove_logs_directly', 'prove_logs_through_host']
 
-    # In check mode, there is no marker, and log_marker_info only checks that it can search.
-    - name: Search for the marker line in every backend
-      custodes.security_dr.log_marker_info:
-        marker: "{{ __log_pipeline_marker.marker | default(omit) }}"
-        since: "{{ __log_pipeline_marker.time | default(omit) }}"
-        backends: "{{ __log_pipeline_searches.value }}"
-        wait: "{{ log_pipeline_wait | default(30) }}"
-      delegate_to: "{{ __log_pipeline_query_host }}"
-      become: false
-      register: __log_pipeline_result
-
-    - name: Show the delivery time for each backend
-      ansible.builtin.debug:
-        msg: "{{ __log_pipeline_result.summary }}"
-
-- name: Verify log delivery from each Kubernetes node
-  hosts: "{{ 'localhost' if fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('') else '!all' }}"
+- name: Refill the backends that lack lines
+  hosts: >-
+    {{ (groups['all'] | map('extract', hostvars) | selectattr('__log_proof_verdict.needs_refill', 'defined')
+    | map(attribute='inventory_hostname') | list) or '!all' }}
   strategy: ansible.builtin.linear
+  become: true
   gather_facts: false
+  vars: *way
   tasks:
-    - name: Log a marker line on each node, and search for it in every backend
-      custodes.security_dr._log_pods:
-        step: prove
-        namespace: "{{ fluent_bit_kubernetes | string }}"
-        nodes: "{{ log_pipeline_nodes | default('') }}"
-        wait: "{{ log_pipeline_wait | default(30) }}"
+    - name: Ask whether to send the missing lines
+      custodes.security_dr._log_proof:
+        step: ask
+      run_once: true # noqa: run-once[task]
+      register: __log_proof_decision
+
+    - name: Send the lines that are still missing
+      ansible.builtin.include_tasks: "tasks/{{ __log_pipeline_tasks }}.yml"
+      vars: {__log_proof_stage: refill}
+
+    - name: Show how many lines each backend has accepted
+      custodes.security_dr._log_proof:
+        step: show_refills
+      run_once: true # noqa: run-once[task]
+
+    - name: Account for the period again
+      ansible.builtin.include_tasks: "tasks/{{ __log_pipeline_tasks }}.yml"
+      vars: {__log_proof_stage: check}
+
+    - name: Show the result after the refill
+      custodes.security_dr._log_proof:
+        step: report
+      vars: {__log_proof_stage: check}
+      register: __log_proof_verdict

@@ -15,6 +15,7 @@ options:
   _terms:
     description:
       - One of V(searches), V(indices), V(addresses) and V(certificates), for the current host.
+      - V(tasks) names the task file of C(prove_log_pipeline).
       - V(primary) or V(secondary) selects the one search that finds the lines of all O(hosts).
     type: list
     elements: str
@@ -45,7 +46,7 @@ _raw:
   elements: dict
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
@@ -61,7 +62,11 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import find_shared_search
 
-_LISTS = {"searches": Access.list_searches, "indices": Access.list_indices, "addresses": Access.list_addresses}
+_LISTS: dict[str, Callable[[Access], Any]] = {
+    "searches": lambda access: access.find_searches()[0],
+    "indices": Access.list_indices,
+    "addresses": Access.list_addresses,
+}
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
@@ -82,8 +87,18 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
         if term in ALIASES:
             return find_shared_search(term, hosts or (), to_plain(plan or {}), variables)
+        if term == "tasks":
+            return _choose_tasks(read, is_controller(variables, query_host))
         resolve = partial(operator_path, variables)
         if term == "certificates":
             outputs = {alias: read(f"fluent_bit_{alias}") for alias in ca_files.COPY_NAMES}
             return ca_files.read_certificates(outputs, resolve)
         return _LISTS[term](Access(read, resolve, from_controller=is_controller(variables, query_host)))
+
+
+def _choose_tasks(read: Callable[[str], Any], searches_here: bool) -> str:
+    if read("fluent_bit_kubernetes"):
+        return "prove_logs_in_pods"
+    if read("log_pipeline_collect"):
+        return "collect_logs"
+    return "prove_logs_directly" if searches_here else "prove_logs_through_host"

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.view import parse_start
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_start
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_text
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import START, Reader
 
@@ -24,4 +24,4 @@ def read_start(templar: Templar, task_vars: Mapping[str, Any]) -> float | None:
     if not is_set_by_play:
         # The report names the period of the first host, so every host must answer for that period.
         since = to_text(hostvars[task_vars["ansible_play_hosts_all"][0]].get(_SINCE))
-    return parse_start(since, task_vars[START]["time"])
+    return parse_start(_SINCE, since, task_vars[START]["time"])

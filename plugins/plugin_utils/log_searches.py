@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the one search in a log backend that finds the lines of several hosts."""
+"""Search log backends from the controller, with one search for the lines of several hosts."""
 
 from __future__ import annotations
 
@@ -11,9 +11,11 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import marker_search
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import read_variable
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
 
 Json = Mapping[str, Any]
 
@@ -54,3 +56,13 @@ def explain_missing_search(aliases: Sequence[str], hosts: Sequence[str], plan: J
     except (LogsError, AnsibleError) as error:
         return str(error)
     return ""
+
+
+def search_marker_here(options: dict[str, Any]) -> dict[str, Any]:
+    """Return the result that the module log_marker_info would have on the controller, even if it fails."""
+    secrets = [backend.get(name) for backend in options["backends"] for name in ("password", "token")]
+    try:
+        result = marker_search.search_marker(validate_options("the search", marker_search.SPEC, options))
+    except CustodesError as error:
+        result = {"failed": True, "msg": str(error), **error.fields}
+    return mask_result(result, {"backends": options["backends"]}, secrets)

@@ -288,7 +288,7 @@ def test_a_search_server_is_a_source_and_the_canary_checks_it(
     server, afternoon = SearchServer(tmp_path / "search", heap="256m"), incident.afternoon
     server.start()
     try:
-        monkeypatch.setattr(f"{Source.__module__}.PAGE", 100)
+        monkeypatch.setattr("ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.export.PAGE", 100)
         index(server, "logs", incident.lines)
         source = {"name": "search", "type": "opensearch", "url": server.url, "query": "logs"}
         # Only the search further back finds the entries that have the accessors.

@@ -152,6 +152,7 @@ class ActionModule(Action):
             reason = escape_line(hide(str(error), searches, []))
             return {"failed": True, "msg": f"Cannot verify log delivery in {place}. {reason}"}
         Display().display(summary)
+        Display().display("This covers one new line of each node. Pods have no account of a period.")
         return {"changed": False}
 
 

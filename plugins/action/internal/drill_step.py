@@ -30,11 +30,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedu
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunModule, RunningPart
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Json, Settings
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import marker_search
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import explain_missing_search
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import (
+    explain_missing_search,
+    search_marker_here,
+)
 
 SPEC: dict[str, Json] = {
     "settings": {"type": "dict", "required": True},
@@ -90,7 +91,7 @@ class ActionModule(Action):
     def _run_module(self, variables: Json, task_result: Json, name: str, options: Json, check_mode: bool) -> Json:
         arguments = {key: value for key, value in options.items() if value is not None}
         if name == "log_marker_info":
-            return _search_marker(arguments)
+            return search_marker_here(arguments)
         task_check_mode = self._task.check_mode
         self._task.check_mode = task_check_mode or check_mode
         try:
@@ -109,15 +110,6 @@ class ActionModule(Action):
 def _explain_backends(settings: Settings, values: Json, variables: Json) -> str:
     aliases = [alias for alias in ("primary", "secondary") if not getattr(settings, f"logs_{alias}")]
     return explain_missing_search(aliases, settings.logs_hosts, values.get("plan") or {}, variables)
-
-
-def _search_marker(arguments: Json) -> Json:
-    secrets = [backend.get(name) for backend in arguments["backends"] for name in ("password", "token")]
-    try:
-        result = marker_search.search_marker(validate_options("the search", marker_search.SPEC, arguments))
-    except CustodesError as error:
-        result = {"failed": True, "msg": str(error)}
-    return mask_result(result, {"backends": arguments["backends"]}, secrets)
 
 
 def _advance(drill: Drill, settings: Settings, options: Json, run_module: RunModule) -> Json:

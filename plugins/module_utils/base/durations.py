@@ -6,7 +6,11 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from typing import Any
+
+from .errors import ConfigError
+from .times import normalize_time, parse_timestamp
 
 _SECONDS = {
     **dict.fromkeys(("ms", "msec"), 0.001),
@@ -97,3 +101,20 @@ class Duration(str):
 
 SECONDS, HOURS, DAYS = Duration("s"), Duration("h"), Duration("d")
 WHOLE_SECONDS, WHOLE_DAYS = Duration("s", whole=True), Duration("d", whole=True)
+
+
+def parse_start(variable: str, since: object, now: float) -> float | None:
+    """Return the start of the period, from a duration or a time. None if there is no period. Raises ConfigError."""
+    if since in (None, ""):
+        return None
+    start = now
+    with suppress(ValueError):
+        start = now - parse_duration(since, None)
+    with suppress(ValueError):
+        start = parse_timestamp(normalize_time(since))
+    if not 0 < start < now:
+        raise ConfigError(
+            f"Cannot use {variable}={since!s:.60}. Set a duration such as 4h, or a past time with its zone, "
+            "such as 2026-11-24T02:00:00Z."
+        )
+    return start

@@ -7,13 +7,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from typing import Any, Optional
 
-from ...base.durations import parse_duration
-from ...base.errors import ConfigError
 from ...base.renamed import DETECTION_RULES
-from ...base.times import format_utc, normalize_time, parse_timestamp
+from ...base.times import format_utc
 from ..rules import RULES, SEVERITIES, can_accept
 from .answers import FIXES, Accepted, Answer, Group, Sighting
 
@@ -21,23 +18,6 @@ FORMAT = 1
 BLIND, FINDINGS, CLEAN = VERDICTS = ("blind", "findings", "clean")
 
 _HARMLESS_SEVERITIES = ("info", "low")
-
-
-def parse_start(since: object, now: float) -> Optional[float]:
-    """Return the start of the period, from a duration or a time. None if there is no period. Raises ConfigError."""
-    if since in (None, ""):
-        return None
-    start = now
-    with suppress(ValueError):
-        start = now - parse_duration(since, None)
-    with suppress(ValueError):
-        start = parse_timestamp(normalize_time(since))
-    if not 0 < start < now:
-        raise ConfigError(
-            f"Cannot use host_detection_since={since!s:.60}. Set a duration such as 4h, or a past time with its zone, "
-            "such as 2026-11-24T02:00:00Z."
-        )
-    return start
 
 
 def assess(

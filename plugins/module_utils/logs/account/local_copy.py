@@ -22,7 +22,7 @@ from ..config.outputs import LOCAL
 from ..host.installed import Installed
 from .period import SECOND, Period
 
-_START = re.compile(rb"([^\s:]+): \[(\d{1,10})\.(\d{9}), (?=\{)")
+_START = re.compile(rb"([^\s:]+): \[([0-8]?\d{1,9})\.(\d{9}), (?=\{)")
 _END = b"]\n"
 _ARCHIVE = r"\.\d{8}_\d{6}(_[0-9a-f]{8})?(\.gz)?"
 _CLOCK_TOLERANCE = 3600
@@ -49,6 +49,11 @@ def parse_line(raw: bytes) -> Optional[Line]:
     if not match or not raw.endswith(_END):
         return None
     return Line(match[1], int(match[2] + match[3]), raw[match.end() : -len(_END)])
+
+
+def format_line(line: Line) -> bytes:
+    """Return the opposite of `parse_line`."""
+    return b"%s: [%d.%09d, %s%s" % (line.tag, *divmod(line.time, SECOND), line.text, _END)
 
 
 def locate(installed: Installed) -> str:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from ...base.durations import parse_duration
 from ...base.errors import LogsError
 from ...base.hiding.secret_values import clean_secret
 from ..config.option_types import convert_backend
@@ -39,6 +40,14 @@ _INDEX_OPTIONS = (
 )
 
 
+class _OnlyAcceptsError(LogsError):
+    """A backend has no search."""
+
+    def __init__(self, reason: str, advice: str) -> None:
+        super().__init__(f"Cannot search the backend: {reason}. {advice}")
+        self.reason = reason
+
+
 @dataclass
 class Access:
     """The log backends of one host. Each method raises LogsError.
@@ -63,6 +72,30 @@ class Access:
             raise LogsError("Set log_pipeline_backends to a list of at least two backends, or remove the variable.")
         return [self._resolve_paths(backend) for backend in listed]
 
+    def find_searches(self) -> tuple[list[Options], dict[str, str]]:
+        """Return the searches as `list_searches` does, and the reason for each output that has none."""
+        if self.read("log_pipeline_backends"):
+            return self.list_searches(), {}
+        searches, unsearched = [], {}
+        for alias in ALIASES:
+            try:
+                searches.append(self.find_search(alias))
+            except _OnlyAcceptsError as error:
+                unsearched[alias] = error.reason
+        return searches, unsearched
+
+    def read_retentions(self) -> dict[str, float]:
+        """Return the seconds for which each backend keeps its lines, if they are known."""
+        indices = [item for item in self.read("fluent_bit_indices") or [] if isinstance(item, Mapping)]
+        managed = {item.get("output"): item["retention"] for item in indices if item.get("retention", "none") != "none"}
+        try:
+            retentions = {**managed, **(self.read("log_pipeline_retention") or {})}
+            return {str(name): parse_duration(value, None) for name, value in retentions.items()}
+        except (TypeError, ValueError):
+            raise LogsError(
+                "Set log_pipeline_retention to a duration for each backend, such as {primary: 30d}."
+            ) from None
+
     def find_search(self, alias: str) -> Options:
         """Return the search in the backend of one output."""
         for backend in self.read("log_pipeline_backends") or []:
@@ -71,6 +104,8 @@ class Access:
         overrides = self.read("log_pipeline_search") or {}
         _check_names("log_pipeline_search", overrides, ALIASES)
         variable = f"log_pipeline_search.{alias}"
+        if overrides.get(alias) is False:
+            raise _OnlyAcceptsError(f"{variable} is false", "Set it to the options of a search.")
         given = overrides.get(alias) or {}
         _check_names(variable, given, BACKEND_SPEC)
         output = self._read_output(alias)
@@ -79,10 +114,10 @@ class Access:
         # The output's login is not meant for another API.
         search = self._resolve_paths(given) if is_other_api else self._complete(derived, output, given, variable)
         if "type" not in search or "url" not in search:
-            raise LogsError(
-                f"The type and uri of fluent_bit_{alias} do not show how to search that backend. "
-                f"Set type and url in {variable}."
-            )
+            reason = f"the type and uri of fluent_bit_{alias} do not show how to search that backend"
+            error = _OnlyAcceptsError(reason, f"Set type and url in {variable}.")
+            # Some options without the others are a mistake.
+            raise LogsError(str(error)) if given else error
         return {"name": alias, **search}
 
     def list_addresses(self) -> list[Options]:

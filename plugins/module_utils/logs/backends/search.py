@@ -42,7 +42,10 @@ MAX_RETRY_AFTER = 60.0
 """Longest Retry-After to honor, in seconds."""
 MAX_CLOCK_SKEW = 60.0
 """Maximum clock difference between the logging host and this machine, in seconds."""
-SEARCH_ADVICE = "To search with another login, address or CA file, see log_pipeline_search in docs/guides/logs.md."
+SEARCH_ADVICE = (
+    "To search with another login, address or CA file, or to leave out a backend that only accepts lines, see "
+    "log_pipeline_search in docs/guides/logs.md."
+)
 
 _HEADER = re.compile(r"[!-~]+(?: [!-~]+)*")
 _LINE = re.compile(r"[^\r\n]+")
@@ -257,10 +260,14 @@ def _search_loki(backend: Backend, marker: str, since: float) -> bool:
     raise LogsError(f"{_describe_backend(backend)} does not respond like Loki. Check the url option.")
 
 
-def _search_elasticsearch(backend: Backend, marker: str, since: float) -> bool:
-    # The line is in one of the indices that a date in the name stands for.
+def format_index_path(backend: Backend) -> str:
+    """Return the path of a backend's indices. A date in a name stands for any date."""
     names = re.sub(r"%[^,]*", "*", backend.query or "_all")
-    index = urllib.parse.quote(names, safe="*,-_")
+    return "/" + urllib.parse.quote(names, safe="*,-_")
+
+
+def _search_elasticsearch(backend: Backend, marker: str, since: float) -> bool:
+    index = format_index_path(backend)
     seconds = TIMEOUTS_PER_REQUEST * backend.timeout
     deadline = time.monotonic() + seconds
 
@@ -268,7 +275,7 @@ def _search_elasticsearch(backend: Backend, marker: str, since: float) -> bool:
         # The server chooses the number of fields, and therefore the number of requests.
         if time.monotonic() > deadline:
             raise LogsError(f"{_describe_backend(backend)} did not finish the search of all fields in {seconds:g} s.")
-        return call_api(backend, "GET" if body is None else "POST", f"/{index}/{path}", body)
+        return call_api(backend, "GET" if body is None else "POST", f"{index}/{path}", body)
 
     with suppress(KeyError, TypeError, DataError):
         return _confirm(backend, marker, find_candidates(request, _describe_backend(backend), marker, since))
@@ -378,16 +385,24 @@ def _fetch_json(
         content = _fetch(backend, address, body, method, pauses)
         if len(content) >= MAX_RESPONSE:
             raise ResponseTooLargeError(f"{_describe_backend(backend)} returned more than {MAX_RESPONSE} bytes.")
-        check_value_count(content)
+        _check_size(backend, content)
         return load_json(content)
     except ValueError as error:
         raise LogsError(f"{_describe_backend(backend)} did not return JSON. Check the url option.") from error
 
 
+def _check_size(backend: Backend, content: bytes) -> None:
+    try:
+        check_value_count(content)
+    except DataError as error:
+        raise ResponseTooLargeError(f"{_describe_backend(backend)} returned too much: {error}.") from error
+
+
 def _fetch(
     backend: Backend, address: str, body: Any = None, method: Optional[str] = None, pauses: Sequence[float] = ()
 ) -> bytes:
-    headers = {"Accept": "application/json"}
+    # A cached result would lack the lines that have arrived late.
+    headers = {"Accept": "application/json", "Cache-Control": "no-cache"}
     if backend.token:
         headers["Authorization"] = f"Bearer {backend.token}"
     elif backend.user:

@@ -1,16 +1,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read, split and write Fluent Bit's chunk files. Records are never decoded, so a replay cannot change them.
+"""Read, split and write Fluent Bit's chunk files. A replay never decodes a record, and so cannot change one.
 
-Sources: the file layout in Chunk I/O's cio_file_st.h, Fluent Bit's CHUNKS.md, and the MessagePack specification. Hosts
-have no MessagePack library.
+Sources: the file layout in Chunk I/O's cio_file_st.h, and Fluent Bit's CHUNKS.md.
 """
 
 from __future__ import annotations
 
 import struct
 from collections.abc import Iterator
+from typing import Any
+
+from ...formats import messagepack
 
 _HEADER = struct.Struct(">2s8xI8xH")
 """The magic number, the length of the records, and the length of the metadata that precedes them."""
@@ -21,19 +23,22 @@ _LOGS = b"\xf1\x77\x00\x00"
 _GROUP_START, _GROUP_END = b"\x92\x92\xd7\x00\xff\xff\xff\xff", b"\x92\x92\xd7\x00\xff\xff\xff\xfe"
 _END_RECORD = _GROUP_END + b"\x00\x00\x00\x00\x80\x80"
 
-_FIXED = dict(zip(range(0xCA, 0xD9), (4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17)))
-"""Bytes after the type byte: floats, integers and extensions of a fixed size."""
-_COUNTED = {
-    0xC4: (1, 0), 0xC5: (2, 0), 0xC6: (4, 0), 0xC7: (1, 0), 0xC8: (2, 0), 0xC9: (4, 0),
-    0xD9: (1, 0), 0xDA: (2, 0), 0xDB: (4, 0), 0xDC: (2, 1), 0xDD: (4, 1), 0xDE: (2, 2), 0xDF: (4, 2),
-}  # fmt: skip
-"""Width of the count, and the number of objects per count. With 0 objects, the count is a number of bytes."""
+_TIME = struct.Struct(">II")
+"""The extension of type 0: seconds and nanoseconds."""
+_SECOND = 10**9
 
 
 def pack(tag: str, records: bytes) -> bytes:
     """Return the content of a chunk file."""
     metadata = _LOGS + tag.encode()
     return _HEADER.pack(_MAGIC, len(records), len(metadata)) + metadata + records
+
+
+def has_logs(content: bytes) -> bool:
+    """Return False for an intact chunk file that has no record yet, or that has metrics or traces."""
+    if len(content) < _HEADER.size or not content.startswith(_MAGIC):
+        return bool(content)
+    return bool(_HEADER.unpack_from(content)[1]) and content.startswith(_LOGS[:3], _HEADER.size)
 
 
 def unpack(content: bytes) -> bytes:
@@ -49,7 +54,7 @@ def split(records: bytes, max_bytes: int) -> Iterator[tuple[bytes, int]]:
     """Yield batches of about `max_bytes` with their number of lines. Raises ValueError if a record is damaged."""
     batch, group, count, position = bytearray(), b"", 0, 0
     while position < len(records):
-        start, position = position, _skip(records, position)
+        start, position = position, messagepack.skip(records, position)
         record = records[start:position]
         is_line = not record.startswith((_GROUP_START, _GROUP_END))
         if count and len(batch) + len(record) > max_bytes and not record.startswith(_GROUP_END):
@@ -63,23 +68,22 @@ def split(records: bytes, max_bytes: int) -> Iterator[tuple[bytes, int]]:
         yield bytes(batch), count
 
 
-def _skip(data: bytes, position: int) -> int:
-    """Return the end of the MessagePack object that starts at `position`."""
-    pending = 1
-    while pending and position < len(data):
-        kind, position, pending = data[position], position + 1, pending - 1
-        if 0xA0 <= kind <= 0xBF:
-            position += kind & 0x1F
-        elif 0x80 <= kind <= 0x9F:
-            pending += (kind & 0x0F) * (2 if kind < 0x90 else 1)
-        elif kind in _COUNTED:
-            width, objects = _COUNTED[kind]
-            count = int.from_bytes(data[position : position + width], "big")
-            is_extension = 0xC7 <= kind <= 0xC9
-            position += width + (0 if objects else count + is_extension)
-            pending += count * objects
-        else:
-            position += _FIXED.get(kind, 0)
-    if pending or position > len(data):
-        raise ValueError("its last record is incomplete")
-    return position
+def decode(records: bytes) -> Iterator[tuple[int, dict[str, Any]]]:
+    """Yield the time in nanoseconds and the fields of each line. Raises ValueError and RecursionError."""
+    position = 0
+    while position < len(records):
+        is_line = not records.startswith((_GROUP_START, _GROUP_END), position)
+        record, position = messagepack.decode(records, position)
+        try:
+            (stamp, _metadata), fields = record
+            seconds, nanoseconds = _TIME.unpack(stamp.data)
+        except (AttributeError, TypeError, struct.error):
+            raise ValueError("a record has no time") from None
+        if is_line and isinstance(fields, dict):
+            yield seconds * _SECOND + nanoseconds, fields
+
+
+def encode(time: int, fields: dict[str, Any]) -> bytes:
+    """Return the record of a line. `time` is in nanoseconds. Raises RecursionError."""
+    stamp = messagepack.Extension(0, _TIME.pack(*divmod(time, _SECOND)))
+    return messagepack.encode([[stamp, {}], fields])

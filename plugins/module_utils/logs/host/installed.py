@@ -7,15 +7,19 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Mapping
 from contextlib import suppress
+from types import MappingProxyType
 from typing import Any, NamedTuple, Optional
 
 from ...base.disk.files import read_regular
 from ...base.text_files import decode_certificates, select_certificates
 from ...base.untrusted import MAX_BYTES
+from ...net.addresses import format_host_port
 from ..config.formats import Section, parse_sections
 from ..config.outputs import PRIMARY, SECONDARY
 from ..config.variables import VARIABLE
+from . import other_config
 from .takeover import OUR_FILES, Service
 
 _ENVIRONMENT_FILE = "custodes.env"
@@ -25,12 +29,30 @@ _SECRET_OPTIONS = ("http_passwd", "bearer_token", "http_api_key", "header")
 
 
 class Installed(NamedTuple):
-    """The configuration at the path `config`. `root` is used as "/"."""
+    """The configuration at the path `config`, which the program `binary` runs. `root` is used as "/"."""
 
     config: str
     inputs: list[Section]
     outputs: dict[str, Section]
     root: str = ""
+    service: Mapping[str, Any] = MappingProxyType({})
+    binary: str = ""
+
+    @property
+    def storage_path(self) -> str:
+        """The directory of the queues."""
+        return f"{self.root}{self.service['storage.path']}"
+
+    @property
+    def metrics_url(self) -> str:
+        """The address at which this host reads Fluent Bit's metrics."""
+        listen = str(self.service["http_listen"])
+        host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(listen, listen)  # noqa: S104 - nothing listens here
+        return f"http://{format_host_port(host, self.service['http_port'])}/api/v2/metrics/prometheus"
+
+    def read_secrets(self) -> dict[str, str]:
+        """Return the environment of the service. Raises OSError."""
+        return read_secrets(self.root + self.config)
 
     def describe_backends(self) -> dict[str, dict[str, Any]]:
         """Return both backends in the form of fluent_bit_primary, with the content of the CA file in `ca_pem`."""
@@ -40,8 +62,7 @@ class Installed(NamedTuple):
     def uses_proxy(self) -> bool:
         """Return whether Fluent Bit has a proxy in its environment."""
         with suppress(OSError):
-            path = f"{self.root}{os.path.dirname(self.config)}/{_ENVIRONMENT_FILE}"
-            return bool(re.search(rb'(?im)^http_proxy="?\w', read_regular(path, MAX_BYTES)))
+            return any(value for name, value in self.read_secrets().items() if name.upper() == "HTTP_PROXY")
         return False
 
     def _read_ca(self, section: Section) -> str:
@@ -54,13 +75,27 @@ class Installed(NamedTuple):
 def find_installed(service: Service) -> Optional[Installed]:
     """Return the service's pipeline, or None if the collection has not written it."""
     root = service.root.rstrip("/")
-    for config in service.read_pipeline().files:
+    command = service.read_command()
+    for config in other_config.read(command, root).files:
         if os.path.basename(config) in OUR_FILES:
             with suppress(OSError):
-                text = read_regular(root + config, MAX_BYTES).decode(errors="replace")
-                outputs = {str(one.get("alias")): one for one in parse_sections(text, "outputs")}
-                return Installed(config, parse_sections(text, "inputs"), outputs, root)
+                return read_installed(config, command[0], root)
     return None
+
+
+def read_installed(config: str, binary: str, root: str = "") -> Installed:
+    """Return the pipeline in a configuration of this collection. Raises OSError."""
+    text = read_regular(root + config, MAX_BYTES).decode(errors="replace")
+    outputs = {str(one.get("alias")): one for one in parse_sections(text, "outputs")}
+    service = dict(re.findall(r"(?m)^ +(storage\.path|http_listen|http_port):? +'?(.*?)'?$", text))
+    return Installed(config, parse_sections(text, "inputs"), outputs, root, service, binary)
+
+
+def read_secrets(config: str) -> dict[str, str]:
+    """Return the variables that install.environment_file() wrote beside a configuration. Raises OSError."""
+    text = read_regular(os.path.join(os.path.dirname(config), _ENVIRONMENT_FILE), MAX_BYTES).decode()
+    pairs = re.findall(r'(?ms)^(\w+)="((?:\\.|[^"\\])*)"$', text)
+    return {name: re.sub(r"\\(.)", r"\1", value) for name, value in pairs}
 
 
 def _describe(section: Section) -> dict[str, Any]:

@@ -1,10 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the lines of log files and backends in constant memory.
-
-Sources: the HTTP API documentation of Loki (query_range), OpenSearch and Elasticsearch (scroll).
-"""
+"""Read the lines of log files and backends in constant memory."""
 
 from __future__ import annotations
 
@@ -14,11 +11,12 @@ from contextlib import suppress
 from fnmatch import fnmatchcase
 from functools import reduce
 from typing import Any, NamedTuple
-from urllib.parse import quote, unquote, urlencode
+from urllib.parse import unquote
 
-from ...base.errors import HttpError, LogsError, ResponseTooLargeError
-from ...base.untrusted import DataError, check_types
-from ...logs.backends.search import Backend, call_api, validate_backend
+from ...base.errors import LogsError
+from ...base.untrusted import DataError
+from ...logs.backends import export
+from ...logs.backends.search import Backend, format_index_path, validate_backend
 from ...logs.backends.search_queries import MESSAGE_FIELDS
 from .entries import Entry, Record, get_object
 from .log_files import Report, read_files
@@ -27,10 +25,6 @@ AUDIT_FILE = "audit_file"
 FILE_TYPES = (AUDIT_FILE, "file")
 TYPES = (*FILE_TYPES, "loki", "opensearch", "elasticsearch")
 MAX_SOURCES = 32
-PAGE = 2000
-"""Lines per request. A page that exceeds a limit is requested again in smaller parts."""
-PAUSES = (0.5, 1.0, 2.0, 4.0)
-"""Seconds before each retry of a request to an overloaded backend. The sum fits the time limit of the canary."""
 DAY = 86_400
 
 _PARSED_FIELDS = (
@@ -38,8 +32,6 @@ _PARSED_FIELDS = (
     *("response.auth.client_token", "response.data.secret_id"),
 )
 """Fields to search if the shipper has parsed the entries."""
-_STREAMS = {"data": {"result": [{"values": [list]}]}}
-_HITS = {"hits": {"hits": [{"_source": dict}]}, "_shards": {"total": int, "successful": int}, "_scroll_id": str}
 
 
 class Source(NamedTuple):
@@ -117,36 +109,9 @@ def build_sources(options: Sequence[Mapping[str, Any]]) -> list[Source]:
 
 
 def _read_loki(backend: Backend, start: float, end: float, _report: Report, words: Sequence[str]) -> Iterator[str]:
-    selector = backend.query or '{job="fluent-bit"}'
+    selector = backend.query or export.LOKI_SELECTOR
     query = f"{selector} |~ `{'|'.join(words)}`" if words else f"{selector} |= `operation`"
-    position, last, limit, ceiling = int(start * 1e9), int(end * 1e9), PAGE, PAGE
-    seen: set[str] = set()
-    while position < last:
-        # Loki limits the time range of a query and the bytes that it reads, so a smaller page also has a shorter range.
-        stop = min(last, position + DAY * 10**9 * limit // PAGE)
-        parameters = {"query": query, "start": position, "end": stop, "direction": "forward", "limit": limit}
-        try:
-            response = call_api(backend, "GET", f"/loki/api/v1/query_range?{urlencode(parameters)}", pauses=PAUSES)
-        except (HttpError, ResponseTooLargeError) as error:
-            # 400: a limit such as max_entries_limit_per_query. 413 and 500: the size of a response or a gRPC message.
-            status = error.status if isinstance(error, HttpError) else 413
-            if status not in (400, 413, 500) or limit < 4:
-                raise
-            limit //= 2
-            ceiling = limit if status == 400 else ceiling
-            continue
-        check_types(response, _STREAMS)
-        rows = [(int(row[0]), str(row[1])) for stream in response["data"]["result"] for row in stream["values"]]
-        yield from (line for stamp, line in rows if stamp != position or line not in seen)
-        newest = max((stamp for stamp, _line in rows), default=stop)
-        if len(rows) < limit:
-            position, seen = stop, set()
-        elif newest > position:
-            # More lines can have the last timestamp of a page, so the next page starts with that timestamp.
-            position, seen = newest, {line for stamp, line in rows if stamp == newest}
-        else:
-            raise LogsError(f"{backend.name} has more than {limit} lines with one timestamp. The rest was not read.")
-        limit = min(ceiling, 2 * limit)
+    return (line for _time, line in export.read_loki(backend, query, int(start * 1e9), int(end * 1e9)))
 
 
 def _read_search(backend: Backend, start: float, end: float, report: Report, words: Sequence[str]) -> Iterator[Record]:
@@ -155,19 +120,5 @@ def _read_search(backend: Backend, start: float, end: float, report: Report, wor
     alternatives = [text, *([] if words else [{"exists": {"field": "request.id"}}])]
     times = {"range": {"@timestamp": {"gte": int(start * 1000), "lte": int(end * 1000), "format": "epoch_millis"}}}
     query = {"bool": {"filter": [times, {"bool": {"should": alternatives}}]}}
-    path = f"/{quote(backend.query or '_all', safe='*,-_')}/_search?scroll=5m"
-    page, scroll = call_api(backend, "POST", path, {"size": PAGE // 2, "sort": ["_doc"], "query": query}, PAUSES), None
-    try:
-        while True:
-            check_types(page, _HITS)
-            scroll, shards, hits = page.get("_scroll_id"), page.get("_shards") or {}, page["hits"]["hits"]
-            if page.get("timed_out") or shards.get("successful") != shards.get("total"):
-                report(f"{backend.name} searched only some shards. Check the health of its cluster.")
-            if not hits:
-                return
-            yield from (hit["_source"] for hit in hits)
-            page = call_api(backend, "POST", "/_search/scroll", {"scroll": "5m", "scroll_id": scroll}, PAUSES)
-    finally:
-        with suppress(LogsError):
-            if scroll:
-                call_api(backend, "DELETE", "/_search/scroll", {"scroll_id": scroll})
+    body = {"size": export.PAGE // 2, "query": query}
+    return export.read_documents(backend, format_index_path(backend), body, report)

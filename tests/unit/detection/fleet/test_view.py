@@ -9,6 +9,7 @@ import json
 from unittest.mock import Mock
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_start
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host import receipts
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, job, sweep
@@ -305,10 +306,10 @@ def test_findings_fail_the_run_only_on_request(host):
 
 @pytest.mark.parametrize("since", ["4h", "240 min", "2001-09-08T21:46:40Z", "2001-09-08 23:46:40+02:00"])
 def test_a_period_is_a_duration_or_a_time(since):
-    assert view.parse_start(since, 1e9) == 1e9 - 4 * 3600
+    assert parse_start("host_detection_since", since, 1e9) == 1e9 - 4 * 3600
 
 
 @pytest.mark.parametrize("since", [4, "-4h", "0s", "yesterday", "2030-01-01T00:00:00Z", "2001-09-08 21:46"])
 def test_an_unclear_period_is_refused(since):
     with pytest.raises(ConfigError):
-        view.parse_start(since, 1e9)
+        parse_start("host_detection_since", since, 1e9)

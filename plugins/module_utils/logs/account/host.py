@@ -1,0 +1,177 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The host's side of an account: count the local lines, compare them with a backend's, and send the missing ones."""
+
+from __future__ import annotations
+
+import gzip
+import os
+import socket
+import sqlite3
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import closing, contextmanager, suppress
+from dataclasses import asdict
+from typing import IO, Any
+
+from ...base.disk.directories import Directory
+from ...base.disk.files import explain
+from ...base.disk.paths import open_private_directory
+from ...base.disk.run_lock import locked
+from ...base.errors import CustodesError, LogsError
+from ..dead_letters.replay import Sender
+from ..host.installed import Installed
+from . import local_copy
+from .backlog import Backlog
+from .keys import Key, find_text, make_key, read_keys
+from .ledger import Ledger
+from .local_copy import Line, LocalCopy
+from .period import Period
+from .refill import Refill, refill
+
+Json = dict[str, Any]
+
+MAX_NAMES = 200
+
+_DIRECTORY = ".account"
+"""At its start, Fluent Bit loads each directory of its storage that is not hidden."""
+_STALE_SECONDS = 12 * 3600
+_HOST_FIELDS = ("hostname", "HOSTNAME")
+_OWN_TAGS = (b"files", b"containers", b"journal")
+
+
+class HostAccount:
+    """The account with the ID `run`. Each method raises CustodesError."""
+
+    def __init__(self, installed: Installed, period: Period, run: str) -> None:
+        self._installed, self._period = installed, period
+        self._copy = LocalCopy(local_copy.locate(installed))
+        self._ledger_name = f"{run}.db"
+        self._unparsed = 0
+
+    def count(self) -> Json:
+        """Note the lines of the period, and return what the search of a backend needs. `compare` deletes the notes."""
+        senders = _Senders()
+        backlog = Backlog(self._installed)
+        with self._open() as (directory, ledger):
+            _remove_stale(directory)
+            ledger.add_local(senders.note(line, record) for line, record in self._read())
+            # A line that has left the queue by now is in the backend before the search begins.
+            ledger.add_queued(backlog.read_keys(self._period))
+            counts = ledger.count_by_interval(self._period)
+        unparsed = [f"{self._unparsed} lines of the local copy are not JSON."] if self._unparsed else []
+        return {
+            "counts": sorted(counts.items()),
+            "begins_at": self._copy.begins_at,
+            "damaged": [*self._copy.damaged, *unparsed, *(f"{path} is damaged." for path in sorted(backlog.damaged))],
+            "senders": senders.describe(),
+        }
+
+    def compare(self, searches: Mapping[str, Json]) -> dict[str, Json]:
+        """Return the account of each backend, and refill those that have ``refills``.
+
+        Args:
+            searches: by output, the result of `search.search_backend`, with the path of its ``keys``, and ``may_wait``.
+        """
+        with self._open() as (directory, ledger):
+            try:
+                return {alias: self._compare(alias, search, directory, ledger) for alias, search in searches.items()}
+            finally:
+                directory.remove(self._ledger_name)
+
+    def export(self, file: IO[bytes]) -> Json:
+        """Write the lines of the period as they are in the local copy, but compressed."""
+        try:
+            with gzip.GzipFile(fileobj=file, mode="wb", compresslevel=1) as archive:
+                lines = self._copy.read(self._period)
+                archive.writelines(map(local_copy.format_line, lines))
+        except OSError as error:
+            raise LogsError(f"Cannot write the lines to a temporary file: {explain(error)}.") from error
+        return {"begins_at": self._copy.begins_at, "damaged": self._copy.damaged}
+
+    def _compare(self, alias: str, search: Json, directory: Directory, ledger: Ledger) -> Json:
+        spans = [(start, end) for start, end in search["spans"]]
+        with open(search["keys"], "rb") as file:
+            waiting = ledger.compare(spans, read_keys(file), may_wait=search["may_wait"])
+        expired = ledger.forget_before(search["expired_before"])
+        account = {"waiting": waiting, "expired": expired, **ledger.describe_missing()}
+        lines = ledger.count_local((self._period.start, self._period.end))
+        account.update(lines=lines, arrived=lines - waiting - expired - account["missing"])
+        if search["refills"] and account["missing"]:
+            account["refill"] = asdict(self._refill(alias, directory, ledger))
+        return account
+
+    def _refill(self, alias: str, directory: Directory, ledger: Ledger) -> Refill:
+        lines = (
+            (line.time, record) for line, record in self._read() if ledger.take_missing(make_key(line.time, record))
+        )
+        installed = self._installed
+        try:
+            with locked(directory.path, "refill"):
+                sender = Sender(directory, installed.binary, installed.outputs[alias], installed.read_secrets())
+                return refill(lines, sender.send)
+        except CustodesError as error:
+            return Refill(problem=str(error))
+
+    def _read(self) -> Iterator[tuple[Line, Json]]:
+        for line in self._copy.read(self._period):
+            try:
+                yield line, line.parse()
+            except (ValueError, RecursionError):
+                self._unparsed += 1
+
+    @contextmanager
+    def _open(self) -> Iterator[tuple[Directory, Ledger]]:
+        path = os.path.join(self._installed.storage_path, _DIRECTORY)
+        try:
+            with (
+                open_private_directory(path, create=True) as directory,
+                closing(Ledger(os.path.join(path, self._ledger_name))) as ledger,
+            ):
+                yield directory, ledger
+        except (OSError, sqlite3.Error) as error:
+            # A full disk would stop Fluent Bit.
+            with suppress(OSError):
+                os.unlink(os.path.join(path, self._ledger_name))
+            reason = explain(error) if isinstance(error, OSError) else error
+            raise LogsError(f"Cannot keep the account in {path}: {reason}. No line was changed.") from error
+
+
+class _Senders:
+    """The names by which a backend knows the lines of this host. A relay also has the lines of other hosts."""
+
+    def __init__(self) -> None:
+        self._own = {socket.gethostname()}
+        self._relayed: set[str] = set()
+        self._has_unnamed = self._has_parsed = False
+
+    def note(self, line: Line, record: Json) -> Key:
+        """Return the key of a line."""
+        name = record.get(_HOST_FIELDS[0]) or record.get(_HOST_FIELDS[1])
+        names = self._own if line.tag in _OWN_TAGS else self._relayed
+        if not isinstance(name, str):
+            self._has_unnamed = True
+        elif len(names) <= MAX_NAMES:
+            names.add(name)
+        self._has_parsed = self._has_parsed or find_text(record) is None
+        return make_key(line.time, record)
+
+    def describe(self) -> Json:
+        """Return the fields of `stored.Senders`."""
+        names = self._own | self._relayed
+        return {
+            "own_names": sorted(self._own),
+            "names": sorted(names) if len(names) <= MAX_NAMES else [],
+            "has_unnamed": self._has_unnamed,
+            "has_parsed": self._has_parsed,
+        }
+
+
+def _remove_stale(directory: Directory) -> None:
+    """Delete the notes of killed runs."""
+    for name in directory.names():
+        with suppress(FileNotFoundError):
+            age = time.time() - os.stat(name, dir_fd=directory.handle, follow_symlinks=False).st_mtime
+            if name.endswith(".db") and age > _STALE_SECONDS:
+                directory.remove(name)

@@ -1,0 +1,102 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run the steps of prove_log_pipeline through the connection of a task. See `logs.proof.steps.Hosts`."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.options import BACKEND_SPEC
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import host as proof_host
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import validate_options
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import search_marker_here
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
+
+Json = dict[str, Any]
+
+
+@dataclass
+class TaskHosts:
+    """The host of the task, or the one that it is delegated to.
+
+    Attributes:
+        execute: runs a module of the collection there.
+        name: the host of the pipeline, for messages.
+        searches_here: whether the controller searches the backends itself.
+    """
+
+    execute: Callable[[str, Json], Mapping[str, Any]]
+    connection: Any
+    name: str
+    marker_options: Json
+    searches_here: bool
+
+    def log_marker(self) -> Json:
+        """See `Hosts`."""
+        result = self._call("log_marker", self.marker_options)
+        return {name: result[name] for name in ("marker", "time", "lossy_outputs", "inputs") if name in result}
+
+    def find_marker(self, options: Json) -> Json:
+        """See `Hosts`."""
+        given = {name: value for name, value in options.items() if value is not None}
+        return search_marker_here(given) if self.searches_here else self._attempt("log_marker_info", given)
+
+    def ask_pipeline(self, step: str, request: Json, files: Mapping[str, str]) -> Json:
+        """See `Hosts`. The files are deleted."""
+        try:
+            with uploaded(self.connection, self.name, files) as paths:
+                return dict(self._call("_log_proof", {"step": step, "request": {**request, "files": paths}})["answer"])
+        except AnsibleError as error:
+            raise LogsError(f"Cannot copy the list of a backend's lines to the host: {error}") from error
+        finally:
+            for path in files.values():
+                Path(path).unlink()
+
+    def search(self, backend: Json, request: Json) -> Json:
+        """See `Hosts`."""
+        checked = validate_options("the search", BACKEND_SPEC, backend)
+        handle, keys = tempfile.mkstemp(prefix="custodes-account-")
+        os.close(handle)
+        try:
+            if self.searches_here:
+                return {**proof_host.search(checked, {**request, "files": {"result": keys}}), "keys": keys}
+            return {**self.fetch_result({"step": "search", "backend": checked, "request": request}, keys), "keys": keys}
+        except LogsError as error:
+            Path(keys).unlink()
+            raise LogsError(Redactor(checked).text(str(error))) from None
+
+    def fetch_result(self, options: Json, dest: str) -> Json:
+        """Return the answer of _log_proof, and fill the empty file `dest` with its result. Raises LogsError."""
+        try:
+            with uploaded(self.connection, self.name, {"result": dest}) as paths:
+                answer = self._call("_log_proof", {**options, "request": {**options["request"], "files": paths}})[
+                    "answer"
+                ]
+                transfers.fetch(self.connection, self.name, paths["result"], dest)
+        except AnsibleError as error:
+            raise LogsError(f"Cannot get the result from the host: {error}") from error
+        return dict(answer)
+
+    def _attempt(self, module: str, options: Json) -> Json:
+        try:
+            return dict(to_plain(self.execute(f"custodes.security_dr.{module}", options)))
+        except AnsibleError as error:
+            return {"failed": True, "msg": f"Cannot run a module on the host: {error}"}
+
+    def _call(self, module: str, options: Json) -> Json:
+        result = self._attempt(module, options)
+        if result.get("failed"):
+            output = str(result.get("module_stderr") or result.get("module_stdout") or "").strip()[-1000:]
+            raise LogsError(f"{result.get('msg')} {output}".strip())
+        return result
