@@ -261,7 +261,7 @@ class Settings:
         """Return whether the steps of a part run as root on a host."""
         if part == "logs":
             return self.of_host(host, "ansible_become", True)
-        return (self.certificates_renew if part == "certificates" else self.host_detection_fault).get("become", True)
+        return (self.certificates_renew if part == "certificates" else self.fault(part)).get("become", True)
 
     def describe_stopped_prometheus(self) -> str:
         """Return the name of the server that the monitoring part takes away."""
@@ -270,7 +270,7 @@ class Settings:
 
     def fault(self, part: str) -> Json:
         """Return the fault of a part. It is empty if the part stops nothing."""
-        return getattr(self, f"{part}_fault", {})
+        return getattr(self, f"{part}_fault", None) or {}
 
     def objective(self, part: str) -> int:
         """Return the objective of a part, in seconds."""
