@@ -159,7 +159,7 @@ def test_drill_runs_all_parts(site: DrillLab, full_drill: FullDrill, capsys: pyt
         "every canary is read on every node"
     )
     assert find_part(record, "vault")["measurements"]["rpo_seconds"] > 0
-    assert "renewal without the CA failed with status 1" in find_part(record, "certificates")["evidence"]
+    assert "renewal without the CA failed with status 1" in str(find_part(record, "certificates")["evidence"])
 
 
 @pytest.mark.extra

@@ -19,7 +19,8 @@ PRODUCTION = "https://vault-1.example.com:443"
 _DEFAULTS = yaml.safe_load((ROLE / "defaults/main.yml").read_text())
 _NAMES = re.findall(r"(?m)^  '(\w+)':", yaml.safe_load((ROLE / "vars/main.yml").read_text())["__dr_drill_settings"])
 _VALID = {
-    **{name: _DEFAULTS.get(f"dr_drill_{name}", "") for name in _NAMES},
+    **{name: _DEFAULTS.get(f"dr_drill_{name}", "") for name in _NAMES if name != "plan"},
+    "estate": {},
     **{f"{part}_fault": {"host": part, "systemd_unit": "a.service"} for part in PARTS if f"{part}_fault" in _NAMES},
     **dict.fromkeys(("operator", "environment", "confirm"), "lab"),
     **dict.fromkeys(("receiver", "host_detection_receiver"), {"type": "webhook"}),  # noqa: RUF024

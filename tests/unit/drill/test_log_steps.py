@@ -32,9 +32,10 @@ def test_the_fault_outlasts_three_retries_but_not_the_timer(dry_run, timer, paus
 
 def test_a_line_is_lost_only_after_the_backoff_of_a_sound_pipeline():
     line = {"item": "app-1", "marker": "m", "since": NOW}
-    part = running("logs", lambda *_call: {"failed": True, "msg": "Not found."}, {"lines": [line]})
+    progress = {"lines": {"app-1": line}, "done": {"ROLL_BACK": NOW}}
+    part = running("logs", lambda *_call: {"failed": True, "msg": "Not found."}, progress)
     with pytest.raises(DrillError, match=r"app-1.*retry_limit"):
-        steps.run(part, Step(Code.AWAIT_BACKLOG), {})
+        steps.run(part, Step(Code.AWAIT_BACKLOG, host="app-1"), {})
     assert part.calls[0][1]["wait"] == 345
 
 
@@ -50,7 +51,7 @@ def test_a_rehearsal_finds_an_output_with_few_retries(tmp_path, option, count):
     (tmp_path / "proc/7/cmdline").write_text("fluent-bit\0-c\0/own.conf")
     (tmp_path / "own.conf").write_text(f"[OUTPUT]\n Name stdout\n[OUTPUT]\n Name loki\n Host loki\n {option}\n")
     lossy = Service(lambda *_call: (0, "MainPID=7"), str(tmp_path)).list_lossy_outputs()
-    part = running("logs", lambda *_call: {}, {"dry_run": True})
-    steps.run(part, Step(Code.LOG_LINE, host="app-1"), {"marker": "m", "lossy_outputs": lossy})
+    part = running("logs", lambda *_call: {"marker": "m", "time": NOW, "lossy_outputs": lossy}, {"dry_run": True})
+    steps.run(part, Step(Code.LOG_LINE, host="app-1"), {})
     shown = outcome({"name": "logs", "verdict": "passed", "measured": None}, part.result, True)
     assert shown["summary"].count("loki (loki)") == count

@@ -15,6 +15,7 @@ from unit.drill.samples import NOW, ROLE, running, settings
 
 DRY, ENDED = {"dry_run": True}, {"ended": True}
 INJECT = "ROLL_BACK_EARLIER INJECT"
+WITHOUT_CA = "CHECK_ENDPOINTS RENEW_WITHOUT_CA CHECK_ENDPOINTS"
 CERT_MANAGER = {"certificates_renew": {"certificate": {"namespace": "app", "name": "web"}}}
 ABSENT = {"arrived": False, "problem": ""}
 
@@ -22,7 +23,7 @@ ABSENT = {"arrived": False, "problem": ""}
 @pytest.mark.parametrize(
     ("part", "progress", "changes", "codes"),
     [
-        ("logs", {}, {}, f"{INJECT} LOG_LINE LOG_LINE HOLD_FAULT ROLL_BACK AWAIT_BACKLOG"),
+        ("logs", {}, {"logs_hosts": ["a"]}, f"{INJECT} LOG_LINE HOLD_FAULT CHECK_OUTAGE ROLL_BACK AWAIT_BACKLOG"),
         ("vault", {}, {}, "CHECK_ISOLATION LOCK PLAN INITIALIZE RESTORE VERIFY"),
         ("vault", {"has_leftovers": True}, {}, "CHECK_ISOLATION LOCK WIPE_EARLIER PLAN INITIALIZE RESTORE VERIFY"),
         ("vault", DRY | {"has_leftovers": True}, {}, "CHECK_ISOLATION PLAN"),
@@ -38,9 +39,9 @@ ABSENT = {"arrived": False, "problem": ""}
             "certificates",
             {},
             {},
-            f"FIND_RENEWAL {INJECT} CHECK_ENDPOINTS RENEW_WITHOUT_CA CHECK_ENDPOINTS ROLL_BACK RENEW AWAIT_CERTIFICATE",
+            f"CHECK_RENEWAL {INJECT} {WITHOUT_CA} ROLL_BACK RENEW AWAIT_CERTIFICATE",
         ),
-        ("certificates", DRY, {}, "FIND_RENEWAL CHECK_FAULT CHECK_ENDPOINTS"),
+        ("certificates", DRY, {}, "CHECK_RENEWAL CHECK_FAULT CHECK_ENDPOINTS"),
         ("certificates", DRY, CERT_MANAGER, "CHECK_CERT_MANAGER CHECK_FAULT CHECK_ENDPOINTS"),
         ("alerting", {}, {}, "CHECK_RECEIVER SEND_ALERT AWAIT_TEST_ALERT"),
         (
@@ -50,10 +51,15 @@ ABSENT = {"arrived": False, "problem": ""}
             "CHECK_RECEIVER SEND_ALERT AWAIT_TEST_ALERT AWAIT_ACKNOWLEDGEMENT",
         ),
         ("alerting", ENDED, {}, "RESOLVE_ALERT"),
-        ("host_detection", {}, {}, f"CHECK_RECEIVER {INJECT} START_MINER SCAN AWAIT_MINER_ALERT"),
-        ("host_detection", DRY, {}, "CHECK_RECEIVER CHECK_FAULT"),
+        (
+            "host_detection",
+            {},
+            {},
+            f"CHECK_RECEIVER CHECK_SCANNER {INJECT} START_MINER SCAN AWAIT_SCAN AWAIT_MINER_ALERT",
+        ),
+        ("host_detection", DRY, {}, "CHECK_RECEIVER CHECK_SCANNER CHECK_FAULT"),
         ("host_detection", ENDED, {}, "ENSURE_ROLLED_BACK"),
-        ("host_detection", ENDED | {"done": {"INJECT": 1}}, {}, "ENSURE_ROLLED_BACK REMOVE_MINER SCAN_AGAIN"),
+        ("host_detection", ENDED | {"miners": {"app-2": {}}}, {}, "ENSURE_ROLLED_BACK REMOVE_MINER SCAN_AGAIN"),
         ("failover", {}, {}, "CHECK_SITES FAIL_OVER"),
         ("failover", DRY, {}, "CHECK_SITES PLAN_FAILOVER"),
         ("failover", ENDED, {}, ""),
@@ -109,16 +115,21 @@ def list_warnings(part):
     [
         ("logs", Step(Code.INJECT, state="injected"), {"msg": "No effect."}, {}, "No effect"),
         ("logs", Step(Code.ROLL_BACK), {"fault": None, "stop_reason": "X fires"}, {}, "X fires"),
-        ("logs", Step(Code.LOG_LINE, host="app-1"), {"unreachable": True}, {}, "app-1"),
-        ("logs", Step(Code.LOG_LINE), {"marker": "m"}, {"failed": True, "msg": "Not found."}, "Not found"),
+        ("logs", Step(Code.LOG_LINE, host="app-1"), {}, {"failed": True, "msg": "No route."}, "No route"),
         ("certificates", Step(Code.RENEW_WITHOUT_CA, host="web"), {"rc": 0}, {}, "renewal succeeded"),
         ("certificates", Step(Code.RENEW_WITHOUT_CA, host="web"), {"unreachable": True}, {}, "unreachable"),
-        ("certificates", Step(Code.FIND_RENEWAL, host="web"), {"rc": 1, "cmd": []}, {}, "not executable on web"),
+        (
+            "certificates",
+            Step(Code.CHECK_RENEWAL, host="web"),
+            {},
+            {"answer": {"has_program": False}},
+            "not executable on web",
+        ),
         ("certificates", Step(Code.RENEW, host="web"), {"rc": 3, "stderr": "denied"}, {}, "3: denied"),
         ("alerting", Step(Code.CHECK_RECEIVER), {}, {**ABSENT, "problem": "HTTP 401"}, "HTTP 401"),
         ("alerting", Step(Code.AWAIT_TEST_ALERT), {}, ABSENT, "did not arrive"),
         ("alerting", Step(Code.AWAIT_ACKNOWLEDGEMENT), {}, ABSENT, "acknowledged"),
-        ("host_detection", Step(Code.START_MINER), {"rc": 1}, {}, "noexec"),
+        ("host_detection", Step(Code.START_MINER), {}, {"failed": True, "msg": "noexec"}, "noexec"),
         ("host_detection", Step(Code.SCAN), {"msg": "No such file"}, {}, "No such file"),
         ("monitoring", Step(Code.CHECK_NO_EARLIER_ALERT), {}, {"alerts": [{}]}, "earlier alert"),
         ("monitoring", Step(Code.CHECK_NO_EARLIER_ALERT), {}, {**ABSENT, "alerts": [], "arrived": True}, "earlier"),
@@ -181,14 +192,6 @@ def test_the_drill_continues_if_the_cleanup_completes_the_rollback():
     assert judge_part(FAILED_PART, part.result, stop_on_failure=False)["abort_reason"] == ""
 
 
-def test_each_host_has_its_own_start_and_the_slowest_counts():
-    ages = [9, 2]
-    part = running("logs", lambda *_call: {"backends": {"secondary": {"age": ages.pop(0)}}}, {"done": {"INJECT": 5}})
-    for host in ("a", "b"):
-        steps.run(part, Step(Code.LOG_LINE, host=host), {"marker": host})
-    assert ([options["since"] for _module, options, _check in part.calls], part.result["measured"]) == ([5, NOW], 9)
-
-
 def test_failed_command_does_not_show_its_secret():
     part = running("certificates", certificates_renew={"host": "web", "command": ["renew", "--password=hunter2222"]})
     with pytest.raises(DrillError) as error:
@@ -206,42 +209,45 @@ def test_failed_command_does_not_show_its_secret():
 )
 def test_only_a_failed_issuance_shows_that_the_ca_is_down(answer, named):
     part = running("certificates", lambda *_call: answer, **CERT_MANAGER)
+    step = Step(Code.RENEW_WITHOUT_CA, subject="app/web")
     if named:
         with pytest.raises(DrillError, match=named):
-            steps.run(part, Step(Code.RENEW_WITHOUT_CA), {})
+            steps.run(part, step, {})
     else:
-        steps.run(part, Step(Code.RENEW_WITHOUT_CA), {})
-        assert part.progress.failed_renewal == {"problem": "timeout"}
+        steps.run(part, step, {})
+        assert part.progress.failed_renewals == {"app/web": {"problem": "timeout"}}
 
 
 @pytest.mark.parametrize(
-    ("fingerprint", "not_before", "problems", "renewed"),
+    ("fingerprint", "not_before", "is_valid", "renewed"),
     [
-        ("b", "2027-01-15T07:59:30+00:00", [], True),
-        ("a", "2027-01-15T07:59:30+00:00", [], False),
-        ("b", "2027-01-14T08:00:00+00:00", [], False),
-        ("b", "2027-01-15T07:59:30+00:00", ["another endpoint has expired"], False),
+        ("b", "2027-01-15T07:59:30+00:00", True, True),
+        ("a", "2027-01-15T07:59:30+00:00", True, False),
+        ("b", "2027-01-14T08:00:00+00:00", True, False),
+        ("b", "2027-01-15T07:59:30+00:00", False, False),
     ],
 )
-def test_only_a_certificate_issued_now_counts(fingerprint, not_before, problems, renewed):
+def test_only_a_certificate_issued_now_counts(fingerprint, not_before, is_valid, renewed):
     served = {"fingerprint_sha256": fingerprint, "not_before": not_before, "serial": "1", "issuer": "CA"}
-    answer = {"certificates": [{**served, "anchor": {"fingerprint_sha256": "r"}}], "problems": problems}
-    state = {"done": {"ROLL_BACK": NOW - 3}, "certificates": [{"fingerprint_sha256": "a"}], "failed_renewal": {"rc": 1}}
-    part = running("certificates", lambda *_call: answer, state)
+    served.update(name="web:443", valid=is_valid, reason="", anchor={"fingerprint_sha256": "r"})
+    state = {"done": {"ROLL_BACK": NOW - 9}, "renewal_started_at": NOW - 3}
+    state.update(certificates={"web:443": "a"}, failed_renewals={"web": {"rc": 1}})
+    part = running("certificates", lambda *_call: {"certificates": [served], "problems": []}, state)
+    step = Step(Code.AWAIT_CERTIFICATE, host="web", subject="web")
     if renewed:
-        steps.run(part, Step(Code.AWAIT_CERTIFICATE), {})
+        steps.run(part, step, {})
         assert part.result["measured"] == 3
     else:
         with pytest.raises(DrillError):
-            steps.run(part, Step(Code.AWAIT_CERTIFICATE), {})
+            steps.run(part, step, {})
         assert part.clock() == NOW + 120
 
 
 def test_lost_miner_alert_quotes_the_summary_of_the_scan():
-    part = running("host_detection", lambda *_call: ABSENT, {"done": {"START_MINER": NOW}})
-    steps.run(part, Step(Code.SCAN), {"rc": 0, "stdout": "/.drill-1-miner-x/xmrig\nLog store: down.\nprivate"})
+    part = running("host_detection", lambda *_call: ABSENT, {"miners": {"app-2": {"since": NOW}}})
+    steps.run(part, Step(Code.SCAN), {"rc": 0, "stdout": "/.drill-1-miner-1-x/xmrig\nLog store: down.\nprivate"})
     with pytest.raises(DrillError, match=r"reported the program\. Log store: down\. On the host"):
-        steps.run(part, Step(Code.AWAIT_MINER_ALERT), {})
+        steps.run(part, Step(Code.AWAIT_MINER_ALERT, host="app-2"), {})
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,81 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the whole alerting part with two simulated Alertmanagers, and the verdicts that come from the search."""
+
+from __future__ import annotations
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps, subjects
+from unit.drill.samples import running
+from unit.drill.simulation import Simulation
+
+FIRST, SECOND = "https://am-1", "https://am-2"
+
+
+class Alertmanagers(Simulation):
+    """Each Alertmanager delivers to one receiver, unless it is `mute`. The `firing` alerts have only names."""
+
+    def __init__(self, receiver="webhook", **changes):
+        given = {"alertmanagers": [FIRST, SECOND], "alerting_labels": {}, "receiver": {"type": receiver}}
+        super().__init__("alerting", **given, **changes)
+        self.mute = set()
+        self.firing = []
+        self.resolved = []
+        self._delivered = []
+
+    def alertmanager_alert_info(self, ignore, **_options):
+        return {"alerts": [{"labels": {"alertname": name}} for name in self.firing if name not in ignore]}
+
+    def alertmanager_alert(self, url, labels, state="firing", **_options):
+        if state == "resolved":
+            self.resolved.append(url)
+        elif url not in self.mute:
+            self._delivered.append(labels["drill"])
+        return {"sent": self.part.clock()}
+
+    def alert_receiver_info(self, marker, **_options):
+        has_arrived = any(marker in text for text in self._delivered)
+        return {"arrived": has_arrived, "problem": "", "arrived_at": self.part.clock() + 3, "alert_id": "Q1"}
+
+    def _alert_acceptance(self, url, **_options):
+        if url in self.mute:
+            return {"failed": True, "msg": "No notification was sent."}
+        return {"receivers": ["pager"]}
+
+
+@pytest.mark.parametrize("receiver", ["webhook", "pagerduty", "slack"])
+@pytest.mark.parametrize(("mute", "healthy"), [(FIRST, SECOND), (SECOND, FIRST)])
+def test_each_alertmanager_has_its_own_verdict(mute, healthy, receiver):
+    alertmanagers = Alertmanagers(receiver)
+    alertmanagers.mute = {mute}
+    result = alertmanagers.play()
+    assert result["failure_reason"].startswith(mute)
+    assert alertmanagers.list_subjects("passed") == [healthy]
+    assert alertmanagers.resolved == [FIRST, SECOND]
+
+
+def test_the_alert_about_a_dead_pager_does_not_skip_the_part():
+    alertmanagers = Alertmanagers()
+    alertmanagers.mute = {FIRST, SECOND}
+    alertmanagers.firing = ["AlertmanagerFailedToSendAlerts"]
+    result = alertmanagers.play()
+    assert "skip_reason" not in result
+    assert alertmanagers.list_subjects("failed") == [FIRST, SECOND]
+
+
+def test_a_prometheus_that_reaches_no_alertmanager_fails_the_part():
+    alertmanagers = Alertmanagers(estate={"senders": {"https://prom-1": "", "https://prom-2": "No Alertmanager."}})
+    result = alertmanagers.play()
+    assert result["failure_reason"] == "https://prom-2: No Alertmanager."
+    assert alertmanagers.list_subjects("passed") == [FIRST, SECOND]
+
+
+@pytest.mark.parametrize("state", ["stopped", "disabled"])
+def test_a_backup_timer_that_does_not_run_fails_the_vault_part(state):
+    part = running("vault", parts=["vault"], estate={"backup_timers": {"vault-1": "", "vault-2": state}})
+    steps.observe(part)
+    subjects.record_verdicts(part)
+    assert not part.progress.skipped
+    assert list(part.progress.failures) == ["vault-2"]
+    assert state in part.result["failure_reason"]

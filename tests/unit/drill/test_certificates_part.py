@@ -1,0 +1,186 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the whole certificates part on two simulated hosts, and the schedules that renew a certificate."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, replace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.renewal_schedules import (
+    Certificate,
+    find_schedule,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.renewals.renewal import AGENT, CRON, Renewal
+from unit.drill.samples import NOW
+from unit.drill.simulation import UNREACHABLE, Simulation
+
+DAY = 86400
+OWNERS = {"web-1:443": "web-1", "web-1:8443": "web-1", "web-2:443": "web-2"}
+ENDPOINTS = [{"host": "web-1"}, {"host": "web-1", "port": 8443}, {"host": "web-2"}]
+CERTIFICATE = Certificate(["/etc/web.pem"], NOW - 10 * DAY, NOW + 20 * DAY)
+CRON_JOB = Renewal("/etc/cron.d/renew", CRON, ["/etc/web.pem"], evidence="ran today", max_pause=DAY)
+AGENT_JOB = Renewal("vault-agent.service", AGENT, ["/etc/web.pem"], evidence="is running")
+DEAD_AGENT = replace(AGENT_JOB, problem="vault-agent.service has failed.")
+
+
+class WebServers(Simulation):
+    """The forced renewal replaces the certificates of a host, unless the fault blocks the CA.
+
+    Attributes:
+        status_without_ca: by host, the exit status of the renewal during the fault.
+        other_ca: the hosts that get a certificate despite the fault.
+        not_reloaded, invalid: the endpoints that keep their certificate, and those with an invalid one.
+    """
+
+    def __init__(self, **renew):
+        served = {host: [CERTIFICATE._asdict()] for host in OWNERS.values()}
+        super().__init__(
+            "certificates",
+            certificates_fault=UNREACHABLE,
+            certificates_endpoints=ENDPOINTS,
+            certificates_renew={"command": ["renew"], **renew},
+            estate={"owners": OWNERS, "served": served},
+        )
+        self.jobs = {"web-1": [CRON_JOB], "web-2": [AGENT_JOB]}
+        self.status_without_ca = {"web-1": 1, "web-2": 0}
+        self.without_program = set()
+        self.other_ca = set()
+        self.not_reloaded = set()
+        self.invalid = set()
+        self._serials = dict.fromkeys(OWNERS, 1)
+
+    def check_renewal(self, **_request):
+        renewals = [asdict(job) for job in self.jobs[self.host]]
+        return {"has_program": self.host not in self.without_program, "obstacle": "", "renewals": renewals}
+
+    def run_command(self):
+        self.part.sleep(5)
+        if self.host in self.blocked - self.other_ca:
+            return {"rc": self.status_without_ca[self.host]}
+        for address, owner in OWNERS.items():
+            if owner == self.host and address not in self.not_reloaded:
+                self._serials[address] += 1
+        return {"rc": 0}
+
+    def tls_endpoint_info(self, **_options):
+        problems = [f"{address}: expired" for address in self.invalid]
+        return {"certificates": [self._describe(address) for address in OWNERS], "problems": problems}
+
+    def _describe(self, address):
+        serial = self._serials[address]
+        return {
+            "name": address,
+            "valid": address not in self.invalid,
+            "reason": "expired" if address in self.invalid else "",
+            "fingerprint_sha256": f"{OWNERS[address]}-{serial}",
+            "serial": str(serial),
+            "issuer": "CA",
+            "not_before": "2027-01-15T08:00:00+00:00",
+            "anchor": {"fingerprint_sha256": "root"},
+        }
+
+
+def test_a_cron_job_and_an_agent_whose_command_always_succeeds_pass():
+    servers = WebServers()
+    result = servers.play()
+    assert "failure_reason" not in result
+    assert set(servers.list_subjects("passed")) == {"web-1", "web-2", *OWNERS}
+
+
+def test_the_renewal_of_another_host_does_not_count_as_delay():
+    assert WebServers().play()["measured"] == 5
+
+
+def test_a_missing_cron_file_and_a_dead_agent_are_both_named():
+    servers = WebServers()
+    servers.jobs = {"web-1": [], "web-2": [DEAD_AGENT]}
+    reason = servers.play()["failure_reason"]
+    assert "web-1" in reason
+    assert DEAD_AGENT.problem in reason
+    assert not servers.touched
+
+
+@pytest.mark.parametrize("defect", ["no job", "no program"])
+def test_an_unfit_host_gets_no_fault_and_no_forced_command(defect):
+    servers = WebServers()
+    if defect == "no job":
+        servers.jobs["web-1"] = []
+    else:
+        servers.without_program = {"web-1"}
+    servers.play()
+    assert servers.touched == {"web-2"}
+    assert servers.list_subjects("failed") == ["web-1"]
+    assert "web-2" in servers.list_subjects("passed")
+
+
+def test_an_external_schedule_is_not_checked():
+    servers = WebServers(schedule="external")
+    servers.jobs["web-1"] = []
+    assert "failure_reason" not in servers.play()
+
+
+def test_only_the_command_of_an_agent_may_succeed_without_the_ca():
+    servers = WebServers()
+    servers.status_without_ca["web-1"] = 0
+    servers.play()
+    assert list(servers.failures) == ["web-1"]
+
+
+def test_an_agent_that_gets_a_certificate_shows_that_the_fault_is_not_real():
+    servers = WebServers()
+    servers.other_ca = {"web-2"}
+    servers.play()
+    assert list(servers.failures) == ["web-2"]
+    assert not servers.blocked
+
+
+@pytest.mark.parametrize(
+    ("not_reloaded", "subject"), [("web-1:8443", "web-1:8443"), ("web-2:443", "web-2")], ids=["one of two", "the only"]
+)
+def test_an_endpoint_that_keeps_the_old_certificate_fails(not_reloaded, subject):
+    servers = WebServers()
+    servers.not_reloaded = {not_reloaded}
+    result = servers.play()
+    assert servers.list_subjects("failed") == [subject]
+    assert subject in result["failure_reason"]
+
+
+def test_an_invalid_endpoint_fails_alone():
+    servers = WebServers()
+    servers.invalid = {"web-1:8443"}
+    servers.play()
+    assert servers.failures == {"web-1:8443": "expired"}
+    assert {"web-1:443", "web-2:443"} <= set(servers.list_subjects("passed"))
+
+
+@pytest.mark.parametrize(
+    ("certificate", "jobs"),
+    [
+        pytest.param(CERTIFICATE, [CRON_JOB], id="a job names the file"),
+        pytest.param(CERTIFICATE, [replace(CRON_JOB, files=[])], id="a job names no file"),
+        pytest.param(Certificate(), [CRON_JOB], id="the file is unknown"),
+        pytest.param(CERTIFICATE, [DEAD_AGENT, CRON_JOB], id="one of two jobs works"),
+        pytest.param(CERTIFICATE, [replace(CRON_JOB, max_pause=31 * DAY), CRON_JOB], id="one of two jobs is frequent"),
+        pytest.param(Certificate(["/etc/web.pem"], NOW - 27 * DAY, NOW + 3 * DAY), [AGENT_JOB], id="a tenth is left"),
+    ],
+)
+def test_a_working_schedule(certificate, jobs):
+    schedule = find_schedule(certificate, jobs, NOW)
+    assert schedule.problem == ""
+    assert jobs[-1].evidence in schedule.evidence
+
+
+@pytest.mark.parametrize(
+    ("certificate", "jobs", "named"),
+    [
+        pytest.param(CERTIFICATE, [], "/etc/web.pem", id="no job"),
+        pytest.param(CERTIFICATE, [replace(CRON_JOB, files=["/etc/db.pem"])], "/etc/web.pem", id="another file"),
+        pytest.param(CERTIFICATE, [DEAD_AGENT, replace(CRON_JOB, files=[])], DEAD_AGENT.problem, id="its job is dead"),
+        pytest.param(CERTIFICATE, [replace(CRON_JOB, max_pause=31 * DAY)], CRON_JOB.name, id="too rare"),
+        pytest.param(Certificate(["/etc/web.pem"], NOW - 29 * DAY, NOW + DAY), [CRON_JOB], "2027-01-16", id="overdue"),
+    ],
+)
+def test_a_broken_schedule(certificate, jobs, named):
+    assert named in find_schedule(certificate, jobs, NOW).problem
