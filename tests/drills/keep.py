@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import os
 import shlex
+import shutil
 import signal
 import sys
 import time
@@ -63,8 +64,9 @@ def keep(directory):
     started = time.monotonic()
     shell_file = directory / "env.sh"
     with build(directory) as estate:
-        link_collection(directory / "current", ROOT)
-        estate.kit_overrides["ANSIBLE_COLLECTIONS_PATH"] = str(directory / "current")
+        # Ansible prefers the collections beside a playbook to any other path.
+        shutil.rmtree(estate.kit / "collections")
+        link_collection(estate.kit / "collections", ROOT)
         write_variables(estate, "prod")
         try:
             estate.save()

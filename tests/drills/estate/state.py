@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from lab.hosts import Host, Hosts
@@ -26,14 +26,12 @@ class Estate:
 
     Attributes:
         administrator: the environment of the README's playbooks, with a token for OpenBao.
-        kit_overrides: further environment variables for the commands in the kit.
     """
 
     directory: Path
     machines: Machines
     bucket: Bucket
     administrator: dict[str, str]
-    kit_overrides: dict[str, str] = field(default_factory=dict)
 
     @property
     def home(self):
@@ -62,7 +60,6 @@ class Estate:
             "ANSIBLE_PIPELINING": "1",
             "ANSIBLE_ASK_VAULT_PASS": "false",
             "ANSIBLE_VAULT_PASSWORD_FILE": str(self.password_file),
-            **self.kit_overrides,
         }
 
     def save(self):
@@ -70,7 +67,6 @@ class Estate:
             "hosts": [asdict(host) for host in self.machines.hosts.hosts],
             "bucket": asdict(self.bucket),
             "administrator": self.administrator,
-            "kit_overrides": self.kit_overrides,
         }
         write_private(self.directory / STATE_FILE, json.dumps(state).encode())
 
@@ -87,4 +83,4 @@ def attach(directory):
     for host in HOSTS:
         hosts.run(host, "true")
     bucket = Bucket(**state["bucket"])
-    return Estate(directory, Machines(hosts), bucket, state["administrator"], state["kit_overrides"])
+    return Estate(directory, Machines(hosts), bucket, state["administrator"])
