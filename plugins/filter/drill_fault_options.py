@@ -47,10 +47,9 @@ _value:
 def drill_fault_options(part: str, settings: Mapping[str, Any], hostvars: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options."""
     from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
-    from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
-    from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
+    from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
 
-    return fault_options(part, read_settings(to_plain(settings), hostvars))
+    return fault_options(part, read_drill_settings(settings, hostvars))
 
 
 class FilterModule:

@@ -16,10 +16,10 @@ from ansible_collections.custodes.security_dr.plugins.filter.stores import store
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.backups import observe_backups
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan import values as plan_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, to_plain
 
 SPEC: dict[str, dict[str, Any]] = {
@@ -37,7 +37,7 @@ class ActionModule(Action):
         """Run the task."""
         super().run(tmp, task_vars)
         options, task_vars = self.validate_argument_spec(argument_spec=SPEC)[1], task_vars or {}
-        settings = plan_values.read_settings(to_plain(options["settings"]), task_vars["hostvars"])
+        settings = read_drill_settings(options["settings"], task_vars["hostvars"])
         given = to_plain(options["variables"])
         try:
             recovery = {name: given[name] or None for name in ("store", "other_stores", "age_identity")}

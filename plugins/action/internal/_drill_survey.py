@@ -22,7 +22,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.estate 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan import ca_access, draft, file, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.hosts import Json, Survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.proposal import CaFiles
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings, list_programs
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import (
     format_host_port,
@@ -37,6 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     is_controller,
     to_plain,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import explain_missing_search
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
     choose_forecast_host,
@@ -147,7 +147,7 @@ class ActionModule(Action):
         return survey
 
     def _plan(self) -> Json:
-        settings = read_settings(to_plain(self._task.args["settings"]), self._variables["hostvars"])
+        settings = read_drill_settings(self._task.args["settings"], self._variables["hostvars"])
         survey = self._collect()
         if not self._is_whole() or not (survey.hosts or survey.forecast):
             return {"estate": asdict(Estate(backup_timers=draft.list_backup_timers(survey)))}
@@ -162,7 +162,7 @@ class ActionModule(Action):
 
     def _describe_controller(self, settings: Settings, directory: Path, *, probes: bool) -> draft.Controller:
         return draft.Controller(
-            CaFiles(directory),
+            CaFiles(Path() if self._kit else directory),
             ca_access.read_roots(settings.certificates_ca_cert),
             partial(ca_access.read_vault_cas, self._list_vault_urls(), settings.vault_connection.get("ca_cert")),
             ca_access.presents if probes else lambda _endpoint, _pem: True,

@@ -18,7 +18,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.text imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps, subjects
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kit_key import provide_key
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import (
     Code,
@@ -32,7 +31,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Json, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import marker_search
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import explain_missing_search
 
@@ -57,7 +57,7 @@ class ActionModule(Action):
         options, variables = self.validate_argument_spec(SPEC, required_if=REQUIRED_IF)[1], task_vars or {}
         result: Json = {"changed": False}
         try:
-            settings = read_settings(to_plain(options["settings"]), variables["hostvars"])
+            settings = read_drill_settings(options["settings"], variables["hostvars"])
             if options["phase"] == "check":
                 if "logs" in settings.scope and not (settings.logs_primary and settings.logs_secondary):
                     settings = replace(

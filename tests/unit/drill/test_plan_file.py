@@ -122,8 +122,7 @@ def test_a_deleted_logs_part_does_not_run(answers):
 def test_a_renewal_does_not_bring_back_the_deleted_certificates_part(answers):
     plan = answers.draft().plan
     del plan["certificates"]
-    with pytest.raises(DrillError, match="--skip-tags certificates"):
-        list_scope(read_found(answers, plan))
+    assert "certificates" not in list_scope(read_found(answers, plan))
 
 
 def test_a_planned_part_waits_for_the_value_that_only_the_operator_knows(answers):

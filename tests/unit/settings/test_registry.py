@@ -26,12 +26,15 @@ GROUPS = {
     "protect_vault": RunSettings,
 }
 NOT_VARIABLES = {
-    "inventory groups": "vault_site_b dr_drill_controller",
+    "inventory groups": "vault_site_b vault_dr dr_drill_controller",
     "options and fields": "vault_pki vault_transit vault_version vault_region vault_name vault_token",
     "the option with the pipe for key shares": "custodes_options_pipe",
     "metrics of Vault": "vault_core_active vault_core_unsealed vault_autopilot_failure_tolerance",
     "rows of an assessment": "vault_sealed vault_down",
+    "settings of its Vault part": "vault_connection vault_objective",
     "options of a drill": "vault_unreachable vault_hosts host_detection_host host_detection_receiver",
+    "settings of a drill's parts": "host_detection_command host_detection_directory host_detection_objective",
+    "settings of its monitoring part": "monitoring_labels monitoring_objective",
     "tables of nftables, and labels": "custodes_fence custodes_clients custodes_rule custodes_unparsed",
     "earlier metrics": "host_detection_blind",
     "faults of a drill": "host_detection_fault monitoring_fault vault_servers",

@@ -34,7 +34,7 @@ def write_plan(directory: Path, draft: Draft, ca_files: CaFiles) -> Path:
     text = format_plan(draft)
     for path, pem in ca_files.contents.items():
         if str(path) in text:
-            _write(path, pem)
+            _write(directory / path.name, pem)
     path = directory / NAME
     if path.exists() and not _has_content(path, text):
         path = directory / FOUND_NAME

@@ -48,7 +48,7 @@ class Proposal:
 
 
 class CaFiles:
-    """The CA files that a plan names, by their paths in `directory`. A file's name follows from its content."""
+    """The CA files that a plan names, by their paths in `directory`, which may be relative."""
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory

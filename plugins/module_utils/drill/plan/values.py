@@ -48,8 +48,9 @@ def read_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mapping[str,
     if "alertmanager_options" in planned:
         used["alertmanager_options"] = {**planned["alertmanager_options"], **own.alertmanager_options}
         used["alertmanager_ca_cert"] = own.alertmanager_ca_cert or planned["alertmanager_options"].get("ca_cert", "")
-    # With a plan, the receiver alone starts no part, because the monitoring part needs it too.
-    started = [part for part in own.list_started_parts() if part != "alerting" or own.alertmanagers]
+    # The values that the operator adds to a plan must not bring back a part that was deleted from it.
+    without_additions = replace(own, certificates_renew={}, receiver={}, host_detection_receiver={})
+    started = without_additions.list_started_parts()
     return replace(own, **used, planned_parts=parts, started_parts=started)
 
 
