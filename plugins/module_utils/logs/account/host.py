@@ -135,7 +135,9 @@ class HostAccount:
             with suppress(OSError):
                 os.unlink(os.path.join(path, self._ledger_name))
             reason = explain(error) if isinstance(error, OSError) else error
-            raise LogsError(f"Cannot keep the account in {path}: {reason}. No line was changed.") from error
+            raise LogsError(
+                f"Cannot keep the account in {path}: {reason}. Choose a shorter period, or free some space."
+            ) from error
 
 
 class _Senders:

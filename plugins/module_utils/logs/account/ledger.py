@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import os
+import shutil
 import sqlite3
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -31,6 +33,10 @@ class Ledger:
         self._database.executescript(
             f"PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF; PRAGMA cache_size=-{_CACHE_KIB}"
         )
+        # On a full disk, Fluent Bit would lose lines, so the database takes at most half of the free space.
+        page_size = self._database.execute("PRAGMA page_size").fetchone()[0]
+        max_bytes = os.path.getsize(path) + shutil.disk_usage(os.path.dirname(path)).free // 2
+        self._database.execute(f"PRAGMA max_page_count={max(1, max_bytes // page_size)}")
         for table in _TABLES:
             self._database.execute(
                 f"CREATE TABLE IF NOT EXISTS {table} (time INTEGER, digest INTEGER, PRIMARY KEY (time, digest)) "

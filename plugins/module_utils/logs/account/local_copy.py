@@ -19,12 +19,12 @@ from ...base.disk.files import explain
 from ...base.disk.paths import open_for_reading
 from ...base.errors import LogsError
 from ..config.outputs import LOCAL
+from ..host.archives import SUFFIX
 from ..host.installed import Installed
 from .period import SECOND, Period
 
 _START = re.compile(rb"([^\s:]+): \[([0-8]?\d{1,9})\.(\d{9}), (?=\{)")
 _END = b"]\n"
-_ARCHIVE = r"\.\d{8}_\d{6}(_[0-9a-f]{8})?(\.gz)?"
 _CLOCK_TOLERANCE = 3600
 """A sender's clock can be ahead, so a file can have lines from after its last change."""
 _DECODER = json.JSONDecoder(strict=False)
@@ -99,7 +99,7 @@ class LocalCopy:
                 files[current] = stack.enter_context(open_for_reading(self.path))
             for name in sorted(os.listdir(directory)):
                 # While Fluent Bit compresses an archive, only the plain one is complete.
-                if re.fullmatch(re.escape(current) + _ARCHIVE, name) and name.removesuffix(".gz") not in files:
+                if re.fullmatch(re.escape(current) + SUFFIX, name) and name.removesuffix(".gz") not in files:
                     files.update(_open_archive(directory, name, stack))
         except OSError as error:
             raise LogsError(f"Cannot read the local copy in {directory}: {explain(error)}.") from error

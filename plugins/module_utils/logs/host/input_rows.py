@@ -46,7 +46,7 @@ def list_rows(installed: Installed) -> list[Row]:
         elif "port" in section:
             rows.append(Row(f"{section['name']} port {section['port']}", None, newest))
         else:
-            rows.append(Row(section.get("tag", section["name"]), None, newest))
+            rows.append(Row(section.get("tag") or section["name"], None, newest))
     return rows
 
 

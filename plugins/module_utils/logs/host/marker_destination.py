@@ -78,7 +78,7 @@ def _list_destinations(sections: Sequence[Section]) -> Iterator[marker.Destinati
         yield from filter(_is_writable, _list_own_files(section))
     for section in sections:
         if section["name"] in PORTS and section.get("tls") != "on":
-            host = _LOOPBACK.get(section["listen"], section["listen"])
+            host = _LOOPBACK.get(section["listen"]) or section["listen"]
             yield marker.Listener(section["name"], host, int(section["port"]), section.get("format", ""))
     for section in tails:
         yield from filter(_is_writable, _list_named_files(section))

@@ -48,7 +48,7 @@ class Entry:
     def list_words(self, *options: str) -> list[list[str]]:
         """Return the words of each value of these options, which may be repeated or have a YAML list."""
         pattern = rf"(?im)(?:^[ \t]*|[{{,] *)(?:{'|'.join(options)})(?::|[ \t])(.*)((?:\n *- .*)*)"
-        values = []
+        values: list[str] = []
         for first, items in re.findall(pattern, _PROCESSORS.sub("", self.text)):
             # In YAML's flow style, the next option follows on the same line.
             value = re.split(r", *[\w.]+: | #", first)[0].strip(" \t}")
