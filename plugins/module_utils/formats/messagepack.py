@@ -105,7 +105,7 @@ def _decode_scalar(kind: int, content: bytes) -> Any:
 def encode(value: Any) -> bytes:
     """Return a JSON value, or an extension of eight bytes. Raises RecursionError."""
     if isinstance(value, str):
-        text = value.encode(errors="replace")
+        text = value.encode(errors="surrogatepass")
         return _format_head(len(text), 0xA0, 32, 0xDB) + text
     if isinstance(value, dict):
         pairs = (encode(key) + encode(item) for key, item in value.items())

@@ -81,5 +81,5 @@ def _convert(host: str, raw: bytes) -> _Row:
     stamp = f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(seconds))}.{nanoseconds:09}Z"
     record.pop("loki_hour", None)
     entry = {"time": stamp, "host": host, "input": line.tag.decode(errors="replace"), "record": record}
-    text = json.dumps(entry).replace("\x7f", "\\u007f")
+    text = json.dumps(entry, allow_nan=False).replace("\x7f", "\\u007f")
     return line.time, host, make_key(line.time, record)[1], f"{text}\n".encode()

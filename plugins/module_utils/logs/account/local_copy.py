@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import gzip
-import json
 import os
 import re
 import zlib
@@ -18,6 +17,7 @@ from typing import IO, Any, NamedTuple, Optional
 from ...base.disk.files import explain
 from ...base.disk.paths import open_for_reading
 from ...base.errors import LogsError
+from ...base.untrusted import read_object_at
 from ..config.outputs import LOCAL
 from ..host.archives import SUFFIX
 from ..host.installed import Installed
@@ -27,7 +27,6 @@ _START = re.compile(rb"([^\s:]+): \[([0-8]?\d{1,9})\.(\d{9}), (?=\{)")
 _END = b"]\n"
 _CLOCK_TOLERANCE = 3600
 """A sender's clock can be ahead, so a file can have lines from after its last change."""
-_DECODER = json.JSONDecoder(strict=False)
 
 
 class Line(NamedTuple):
@@ -38,9 +37,12 @@ class Line(NamedTuple):
     text: bytes
 
     def parse(self) -> dict[str, Any]:
-        """Return the record. Raises ValueError and RecursionError."""
-        record: dict[str, Any] = _DECODER.decode(self.text.decode(errors="replace"))
-        return record
+        """Return the record. Raises ValueError."""
+        text = self.text.decode(errors="replace")
+        found = read_object_at(text, 0)
+        if found is None or found[1] != len(text):
+            raise ValueError("The line is not one JSON object.")
+        return found[0]
 
 
 def parse_line(raw: bytes) -> Optional[Line]:

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
+from ...base.errors import LogsError
 from ..dead_letters import chunks
 from ..dead_letters.replay import BATCHES_PER_RUN, Send
 
@@ -43,8 +44,16 @@ class Refill:
 
 
 def refill(lines: Iterable[tuple[int, dict[str, Any]]], send: Send) -> Refill:
-    """Send records with their times. Raises LogsError and OSError."""
-    result, batches = Refill(), _iter_batches(lines)
+    """Send records with their times. Raises OSError."""
+    result = Refill()
+    try:
+        _send_all(_iter_batches(lines), send, result)
+    except LogsError as error:
+        result.problem = str(error)
+    return result
+
+
+def _send_all(batches: Iterator[Batch], send: Send, result: Refill) -> None:
     while pending := list(islice(batches, BATCHES_PER_RUN)):
         sent_before = result.sent
         refused, reason = _send_while_accepted(pending, send, result)
@@ -53,8 +62,7 @@ def refill(lines: Iterable[tuple[int, dict[str, Any]]], send: Send) -> Refill:
             result.problem = f"{reason} {_name_setting(reason)}".strip()
         is_unavailable = result.sent == sent_before and not re.search(_OF_SOME_LINES, reason, re.IGNORECASE)
         if is_unavailable:
-            break
-    return result
+            return
 
 
 def _send_while_accepted(batches: Sequence[Batch], send: Send, result: Refill) -> tuple[Sequence[Batch], str]:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Mapping
 from typing import IO, Any
 
@@ -43,7 +44,7 @@ def search_backend(backend: Backend, request: Mapping[str, Any], keys: IO[bytes]
     )
     try:
         return compare_counts(stored, Period(*request["period"]), dict(request["counts"]), request["retention"], keys)
-    except (AttributeError, DataError, LookupError, TypeError, ValueError, RecursionError) as error:
+    except (AttributeError, DataError, LookupError, OverflowError, TypeError, ValueError, RecursionError) as error:
         raise LogsError(f"{backend.name} does not respond like {backend.type}. Check the url option.") from error
 
 
@@ -62,7 +63,7 @@ def compare_counts(stored: Stored, period: Period, local: Mapping[int, int], ret
     spans = period.join_spans(different)
     return {
         "spans": spans,
-        "expired_before": _find_expiry(stored, period, spans[0][0], retention) if spans else 0,
+        "expired_before": _find_expiry(stored, spans[0][0], retention) if spans else 0,
         "knows_retention": bool(retention),
     }
 
@@ -72,11 +73,12 @@ def _is_cut_short(period: Period, interval: int) -> bool:
     return end - start < period.step
 
 
-def _find_expiry(stored: Stored, period: Period, first_difference: int, retention: float) -> int:
+def _find_expiry(stored: Stored, first_difference: int, retention: float) -> int:
     """Without a known retention, a backend that has no older line of any host may have expired the earlier ones."""
+    now = int(time.time()) * SECOND
     if retention:
-        return period.end - round(retention * SECOND)
-    yesterday = period.end - _DAY
+        return now - round(retention * SECOND)
+    yesterday = now - _DAY
     if first_difference >= yesterday:
         return 0
     # A backend that has only younger lines has lost its data.

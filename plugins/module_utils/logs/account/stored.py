@@ -29,13 +29,13 @@ class Senders(NamedTuple):
 
 
 class Stored(Protocol):
-    """A backend may also return lines of other hosts. That costs time, and changes no account.
+    """`read_keys` may also return lines of other hosts. That costs time, and changes no account.
 
     Each method raises LogsError, and DataError, LookupError, TypeError or ValueError for an invalid response.
     """
 
     def count(self, period: Period) -> Optional[Mapping[int, int]]:
-        """Return the number of lines in each interval, or None if the backend cannot count."""
+        """Return the number of lines in each interval, or None if the backend cannot count this host's lines."""
 
     def read_keys(self, span: Span) -> Iterator[Key]:
         """Yield the lines of a span."""

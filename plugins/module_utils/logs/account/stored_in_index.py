@@ -43,6 +43,10 @@ class StoredInIndex:
         histogram = {"field": _TIME, "fixed_interval": f"{step}s", "offset": f"+{offset}s", "min_doc_count": 1}
         query = self._select((period.start, period.end), self._host_filters)
         buckets = self._aggregate(query, {"date_histogram": histogram}).get("buckets", ())
+        # The lines of another host could make up for the missing ones. In a text field, web also matches web-2.
+        has_text_field = any("text" in types for types in self._host_fields.values())
+        if buckets and (has_text_field or not self._host_filters):
+            return None
         return {period.find_interval(int(one["key"]) * _MILLISECOND): int(one["doc_count"]) for one in buckets}
 
     def read_keys(self, span: Span) -> Iterator[Key]:
@@ -66,19 +70,25 @@ class StoredInIndex:
         return None if oldest is None else int(oldest) * _MILLISECOND
 
     @cached_property
+    def _host_fields(self) -> dict[str, Json]:
+        """The types of each field that names the host. The default mapping has the whole name in a subfield."""
+        patterns = ",".join(f"{name},{name}.keyword" for name in _HOST_FIELDS)
+        fields = self._call("GET", f"_field_caps?include_unmapped=true&fields={patterns}").get("fields", {})
+        names = [_choose_field(name, fields) for name in _HOST_FIELDS]
+        return {name: fields.get(name, {}) for name in names}
+
+    @cached_property
     def _host_filters(self) -> list[Json]:
         """A field that an index cannot search would hide the lines, so there is no filter then."""
-        fields = self._call("GET", f"_field_caps?include_unmapped=true&fields={','.join(_HOST_FIELDS)}").get(
-            "fields", {}
-        )
-        types = {name: set(fields.get(name, ())) - {"unmapped"} for name in _HOST_FIELDS}
-        usable = [name for name in _HOST_FIELDS if types[name] and _is_searchable(fields[name])]
+        fields = self._host_fields
+        types = {name: set(fields[name]) - {"unmapped"} for name in fields}
+        usable = [name for name in fields if types[name] and _is_searchable(fields[name])]
         if not self._senders.names or len(usable) < sum(map(bool, types.values())) or not usable:
             return []
         named = [{"match_phrase": {field: name}} for field in usable for name in self._senders.names]
         unnamed = {"bool": {"must_not": [{"exists": {"field": field}} for field in usable]}}
         # In a mapping without one of the fields, the lines with that field look unnamed.
-        is_always_mapped = all(set(fields.get(name, ())) == types[name] != set() for name in _HOST_FIELDS)
+        is_always_mapped = all(set(fields[name]) == types[name] != set() for name in fields)
         needs_unnamed = self._senders.has_unnamed or not is_always_mapped
         return [{"bool": {"should": [*named, *([unnamed] if needs_unnamed else [])]}}]
 
@@ -88,6 +98,8 @@ class StoredInIndex:
 
     def _aggregate(self, query: Json, aggregation: Json) -> Json:
         response = self._call("POST", "_search", {"size": 0, "query": query, "aggs": {"lines": aggregation}})
+        if "_shards" not in response:
+            raise ValueError("The response is not that of a search.")
         if not is_complete(response):
             _refuse(f"{self._backend.name} searched only some shards. Check the health of its cluster.")
         return dict(response.get("aggregations", {}).get("lines", {}))
@@ -97,8 +109,16 @@ class StoredInIndex:
             return dict(call_api(self._backend, method, f"{self._path}/{path}", body, PAUSES))
         except HttpError as error:
             if error.status == 404 and "no such index" in error.reason:
-                return {}
+                return {"_shards": {}}
             raise
+
+
+def _choose_field(name: str, fields: Mapping[str, Json]) -> str:
+    """Return the subfield keyword if the indices that have the field also have that subfield."""
+    subfield = f"{name}.keyword"
+    types, subfield_types = set(fields.get(name, ())), set(fields.get(subfield, ()))
+    is_default_mapping = types - subfield_types == {"text"} and subfield_types - types == {"keyword"}
+    return subfield if is_default_mapping else name
 
 
 def _is_searchable(types: Mapping[str, Json]) -> bool:

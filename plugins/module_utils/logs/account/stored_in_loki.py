@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import Optional
 
 from ...base.errors import HttpError
+from ...base.untrusted import load_object_at
 from ..backends.export import LOKI_SELECTOR, query_loki, read_loki
 from ..backends.search import Backend
 from .keys import Key, make_key
@@ -18,7 +19,6 @@ from .period import SECOND, Period, Span
 from .stored import Senders
 
 _PAGE = 5000
-_DECODER = json.JSONDecoder(strict=False)
 
 
 class StoredInLoki:
@@ -31,6 +31,9 @@ class StoredInLoki:
 
     def count(self, period: Period) -> Optional[Mapping[int, int]]:
         """Loki counts the time up to each point, so the oldest interval can include earlier lines."""
+        # The lines of another host could make up for the missing ones.
+        if self._selector == self._all_hosts:
+            return None
         seconds = period.step // SECOND
         first_point = period.get_span(period.find_interval(period.start))[1]
         query = f"sum(count_over_time({self._selector} [{seconds}s]))"
@@ -51,11 +54,11 @@ class StoredInLoki:
     def read_keys(self, span: Span) -> Iterator[Key]:
         """Lines that are not Fluent Bit's JSON are those of another shipper."""
         for time, text in read_loki(self._backend, self._selector, *span, _PAGE):
+            record = load_object_at(text, 0)
             try:
-                record = _DECODER.decode(text)
-                if isinstance(record, dict):
+                if record is not None:
                     yield make_key(time, record)
-            except (ValueError, RecursionError):
+            except (OverflowError, RecursionError):
                 continue
 
     def find_oldest(self, span: Span) -> Optional[int]:

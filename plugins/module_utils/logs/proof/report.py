@@ -79,7 +79,7 @@ def _judge(proofs: Proofs, run: Run) -> Verdict:
         parts = [f"The proof has failed on {failed} of {len(proofs)} hosts."] if failed else []
         return Verdict(" ".join([*parts, *([f"{missing} lines are missing."] if missing else [])]), Level.BAD)
     accounts = [account for proof in everyone for account in proof.accounts.values()]
-    waiting = sum(account["waiting"] for account in accounts) if accounts else sum(proof.waiting for proof in everyone)
+    waiting = sum(account["waiting"] for account in accounts) or sum(proof.waiting for proof in everyone)
     doubts = [f"{waiting} lines still wait"] if waiting else []
     if unproven := sorted({name for proof in everyone for name in (*proof.unsearched, *proof.unchecked)}):
         doubts.append(f"{' and '.join(unproven)} cannot be {'checked' if run.since else 'proven'}")
@@ -95,9 +95,21 @@ def _judge(proofs: Proofs, run: Run) -> Verdict:
         claim = "No line was logged" if run.is_check_mode else "No line was searched for"
     else:
         claim = "A new line of each host has arrived"
+    doubts.extend(_iter_limits(proofs))
     if doubts:
         return Verdict(f"{claim}, but {', and '.join(doubts)}.", Level.DOUBTFUL)
     return Verdict(f"{claim}.", Level.NEUTRAL if run.is_check_mode else Level.GOOD)
+
+
+def _iter_limits(proofs: Proofs) -> Iterator[str]:
+    """Yield the reasons why lines can be lost although all lines that were compared have arrived."""
+    everyone = proofs.values()
+    if any(output["has_dead_letters"] for proof in everyone for output in proof.outputs.values()):
+        yield "there are dead letters"
+    if any(proof.local.get("damaged") for proof in everyone):
+        yield "some local files are damaged"
+    if any(describe_uncovered(proof.local, proof.period) for proof in everyone):
+        yield "a local copy does not cover the whole period"
 
 
 def _iter_host_rows(proofs: Proofs) -> Iterator[Sequence[Cell]]:
@@ -218,18 +230,21 @@ def describe_refills(proofs: Proofs) -> Iterator[str]:
 
 def build_collection_report(path: str, period: Sequence[int], results: Mapping[str, Json]) -> Report:
     """Return the report of log_pipeline_collect. A host has ``lines``, a ``problem``, or both."""
-    lacking = [name for name, result in results.items() if result["problem"]]
     total = sum(result.get("lines", 0) for result in results.values())
     answered = sum("lines" in result for result in results.values())
     text = f"{total} lines of {answered} of {len(results)} hosts are in {path}."
     rows = []
+    is_complete = True
     for name, result in results.items():
         lines = f"{result['lines']} lines" if "lines" in result else "not read"
         local = result.get("local", {})
-        rows.append((name, lines, describe_uncovered(local, period), *local.get("damaged", ()), result["problem"]))
+        doubts = [describe_uncovered(local, period), *local.get("damaged", ()), result["problem"]]
+        rows.append((name, lines, *doubts))
+        if any(doubts):
+            is_complete = False
     return Report(
         "Which lines do the hosts have?",
-        Verdict(text, Level.DOUBTFUL if lacking else Level.GOOD),
+        Verdict(text, Level.GOOD if is_complete else Level.DOUBTFUL),
         sections=[_tabulate("Hosts", iter(rows))],
         facts=[_describe_period([period])],
     )

@@ -15,6 +15,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError, ResponseTooLargeError
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import export
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import audit as canary_audit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import sources
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.cluster import Mount
@@ -146,7 +147,7 @@ def simulate_loki(monkeypatch: pytest.MonkeyPatch, rows: list[tuple[int, str]]) 
             raise ResponseTooLargeError("too large")
         return {"data": {"result": [{"values": found[1::2]}, {"values": found[::2]}]}}
 
-    monkeypatch.setattr(sources, "call_api", query)
+    monkeypatch.setattr(export, "call_api", query)
     return sources.build_sources([{"name": "loki", "type": "loki", "url": "http://loki"}])[0]
 
 

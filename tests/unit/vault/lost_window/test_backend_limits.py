@@ -11,8 +11,9 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.export import PAUSES
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.transport import Response
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import PAUSES, Source
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import Source
 
 HOUR = 3600 * 10**9
 ROWS = [(number // 3 * HOUR // 20, str(number)) for number in range(3000)]

@@ -1,0 +1,259 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps of prove_log_pipeline, and its report. The host is a directory. The marker and backends are simulated."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.search import compare_counts
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.input_rows import Row
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import host as on_host
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import report
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof.result import HostProof
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof.steps import STEPS, Prover, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Level
+from lab.reports import as_text, as_words
+from unit.logs.account.simulated import END, MINUTE, PERIOD, START, Host, MemoryBackend, make_lines
+
+LINES = make_lines(100)
+NOW = END // SECOND
+LOKI = {"type": "loki", "host": "loki", "port": 3100}
+INDEX = {"type": "opensearch", "host": "search", "port": 9200}
+PLAIN = report.Run(["inventory"], "", is_check_mode=False, can_refill=False)
+ACCOUNT = PLAIN._replace(since="1h")
+
+
+class SimulatedHosts:
+    """See `steps.Hosts`. `errors` has the calls that fail, by the name of the step or of the backend."""
+
+    def __init__(self, directory):
+        self.host = Host(directory)
+        self.host.write(LINES)
+        self.installed = self.host.installed
+        self.backends = {"primary": MemoryBackend(LINES), "secondary": MemoryBackend(LINES)}
+        self.variables = {"fluent_bit_primary": LOKI, "fluent_bit_secondary": INDEX}
+        self.logged = {"marker": "marker", "time": NOW, "inputs": [Row("app.log", 3, NOW - 5)._asdict()]}
+        self.errors, self.calls = set(), []
+
+    def prove(self, run=PLAIN):
+        access = Access(self.variables.get, lambda options: options)
+        start = START // SECOND if run.since else None
+        request = Request(access.find_searches, 0, start, None, {}, refills=False, run="run")
+        proof = HostProof()
+        for step in STEPS:
+            Prover(proof, request, self).run(step)
+        return proof
+
+    def show(self, run=PLAIN):
+        return report.build_report({"web": self.prove(run)}, run)
+
+    def log_marker(self):
+        self._call("mark")
+        return self.logged
+
+    def find_marker(self, options):
+        results = {backend["name"]: {"found": "find" not in self.errors} for backend in options["backends"]}
+        return {"backends": results, "summary": "after 1 s", "failed": "find" in self.errors, "msg": "find has failed"}
+
+    def ask_pipeline(self, step, request, files):
+        self._call(step)
+        return getattr(on_host, step)(self.installed, {**request, "files": files})
+
+    def search(self, backend, request):
+        name = backend["name"]
+        self._call(name)
+        keys = self.host.directory / f"{name}.keys"
+        with keys.open("wb") as file:
+            result = compare_counts(self.backends[name], PERIOD, dict(request["counts"]), request["retention"], file)
+        return {**result, "keys": str(keys)}
+
+    def _call(self, name):
+        self.calls.append(name)
+        if name in self.errors:
+            raise LogsError(f"{name} has failed")
+
+
+@pytest.fixture
+def hosts(tmp_path):
+    return SimulatedHosts(tmp_path)
+
+
+def list_commands(result):
+    return " ".join(step.command for step in result.next_steps)
+
+
+@pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
+def test_a_healthy_pipeline_has_a_good_headline(hosts, run):
+    assert hosts.show(run).headline.level is Level.GOOD
+
+
+def test_the_plain_proof_reads_no_lines(hosts):
+    assert not hosts.prove().accounts
+    assert hosts.calls == ["mark", "count"]
+
+
+def test_missing_lines_fail_the_account_and_the_report_offers_the_refill(hosts):
+    del hosts.backends["secondary"].lines[10:47]
+    assert hosts.prove(ACCOUNT).missing == {"secondary": 37}
+    result = hosts.show(ACCOUNT)
+    assert result.headline.level is Level.BAD
+    assert report.format_moment(LINES[46][0]) in as_words(result)
+    assert "log_pipeline_refill=true" in list_commands(result)
+
+
+@pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
+@pytest.mark.parametrize("step", ["mark", "find", "count"])
+def test_a_failed_step_fails_the_host(hosts, run, step):
+    hosts.errors.add(step)
+    assert hosts.prove(run).list_failures() == [f"{step} has failed"]
+    assert hosts.show(run).headline.level is Level.BAD
+
+
+def test_an_unreachable_host_is_not_asked_again_and_does_not_hide_the_others(hosts):
+    healthy = hosts.prove(ACCOUNT)
+    hosts.calls.clear()
+    hosts.errors.add("mark")
+    result = report.build_report({"web": healthy, "unreachable": hosts.prove(ACCOUNT)}, ACCOUNT)
+    assert hosts.calls == ["mark"]
+    assert result.headline.level is Level.BAD
+    assert "100 arrived" in as_words(result)
+    assert "unreachable" in as_words(result)
+
+
+def test_a_backend_whose_search_fails_is_not_checked_and_lacks_no_line(hosts):
+    hosts.errors.add("primary")
+    proof = hosts.prove(ACCOUNT)
+    assert (list(proof.unchecked), list(proof.accounts), proof.missing) == (["primary"], ["secondary"], {})
+    assert proof.list_failures()
+
+
+@pytest.mark.parametrize(("run", "term"), [(PLAIN, "not proven"), (ACCOUNT, "not checked")])
+@pytest.mark.parametrize(
+    "variables", [{"fluent_bit_secondary": {**INDEX, "type": "http"}}, {"log_pipeline_search": {"secondary": False}}]
+)
+def test_a_backend_that_only_accepts_lines_is_a_doubt_and_no_failure(hosts, run, term, variables):
+    hosts.variables.update(variables)
+    result = hosts.show(run)
+    assert result.headline.level is Level.DOUBTFUL
+    assert term in as_words(result)
+    assert "secondary" not in hosts.calls
+
+
+@pytest.mark.parametrize(("accepted", "fails"), [(0, True), (5, False)])
+def test_an_unsearched_backend_that_has_refused_everything_fails(hosts, accepted, fails):
+    hosts.variables["log_pipeline_search"] = {"secondary": False}
+    proof = hosts.prove()
+    proof.outputs["secondary"].update(accepted=accepted, retries=3)
+    assert bool(proof.list_failures()) is fails
+
+
+def test_an_output_with_an_api_key_is_not_checked(hosts):
+    """Only the es output can send an API key."""
+    hosts.installed.outputs["secondary"]["name"] = "es"
+    proof = hosts.prove(ACCOUNT)
+    assert (list(proof.unchecked), list(proof.accounts), proof.list_failures()) == (["secondary"], ["primary"], [])
+
+
+def test_another_shipper_has_no_account(hosts):
+    hosts.installed = None
+    assert list(hosts.prove(ACCOUNT).unchecked) == ["primary", "secondary"]
+    assert hosts.show(ACCOUNT).headline.level is Level.DOUBTFUL
+
+
+def test_a_listed_backend_is_matched_with_its_output_by_its_address(hosts):
+    hosts.variables["log_pipeline_backends"] = [
+        {"name": "central", "type": "loki", "url": "https://loki:3100"},
+        {"name": "other", "type": "loki", "url": "https://elsewhere:3100"},
+    ]
+    hosts.backends["central"] = MemoryBackend(LINES[1:])
+    proof = hosts.prove(ACCOUNT)
+    assert (proof.missing, list(proof.unchecked)) == ({"primary": 1}, ["other"])
+
+
+@pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
+def test_a_backlog_is_a_doubt_even_if_its_lines_are_older_than_the_period(hosts, run):
+    hosts.host.enqueue(make_lines(37, START - MINUTE))
+    result = hosts.show(run)
+    assert result.headline.level is Level.DOUBTFUL
+    assert "37" in result.headline.text
+
+
+def test_each_input_has_a_row(hosts):
+    rows = as_text(hosts.show()).splitlines()
+    assert any("app.log" in row and "3 files" in row for row in rows)
+
+
+@pytest.mark.parametrize(("is_wrong", "level"), [(True, Level.BAD), (False, Level.DOUBTFUL)])
+def test_an_input_without_files_is_never_good(hosts, is_wrong, level):
+    hosts.logged["inputs"] = [Row("/srv/*.log", 0, None, "No file matches.", is_wrong)._asdict()]
+    assert hosts.show().headline.level is level
+
+
+def test_an_output_with_few_retries_is_named(hosts):
+    hosts.logged["lossy_outputs"] = ["loki.0"]
+    result = hosts.show()
+    assert result.headline.level is Level.DOUBTFUL
+    assert "loki.0" in as_words(result)
+
+
+def test_metrics_that_nothing_can_scrape_lead_to_the_command(hosts):
+    assert "deploy_monitoring" in list_commands(hosts.show())
+
+
+@pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
+def test_dead_letters_are_a_doubt(hosts, run):
+    proof = hosts.prove(run)
+    proof.outputs["primary"]["has_dead_letters"] = True
+    assert report.build_report({"web": proof}, run).headline.level is Level.DOUBTFUL
+
+
+def test_a_damaged_local_copy_is_a_doubt(hosts):
+    hosts.host.copy.with_name("all.log.20260101_000000.gz").write_text("no gzip")
+    assert hosts.show(ACCOUNT).headline.level is Level.DOUBTFUL
+
+
+@pytest.mark.parametrize(("kept", "uncovered_until"), [(LINES[60:], START + MINUTE), ([], END)])
+def test_a_part_of_the_period_without_a_local_copy_is_a_doubt(hosts, kept, uncovered_until):
+    hosts.host.copy.unlink()
+    hosts.host.write(kept)
+    result = hosts.show(ACCOUNT)
+    assert result.headline.level is Level.DOUBTFUL
+    assert f"cover {report.format_moment(START)} to {report.format_moment(uncovered_until)}" in as_words(result)
+
+
+@pytest.mark.parametrize(("knows_retention", "level"), [(True, Level.GOOD), (False, Level.DOUBTFUL)])
+def test_expired_lines_are_a_doubt_unless_the_retention_is_known(hosts, knows_retention, level):
+    proof = hosts.prove(ACCOUNT)
+    proof.accounts["primary"].update(arrived=90, expired=10, expired_before=START, knows_retention=knows_retention)
+    assert report.build_report({"web": proof}, ACCOUNT).headline.level is level
+
+
+def test_check_mode_is_never_good(hosts):
+    assert hosts.show(PLAIN._replace(is_check_mode=True)).headline.level is Level.NEUTRAL
+
+
+def test_the_report_for_two_hosts_fits_in_40_lines(hosts):
+    del hosts.backends["secondary"].lines[10:47]
+    proof = hosts.prove(ACCOUNT)
+    result = report.build_report({"web": proof, "db": replace(proof)}, ACCOUNT)
+    assert len(as_text(result).splitlines()) <= 40
+
+
+@pytest.mark.parametrize(
+    ("result", "level"),
+    [
+        ({"lines": 5, "problem": "", "local": {"begins_at": START, "damaged": []}}, Level.GOOD),
+        ({"lines": 5, "problem": "", "local": {"begins_at": START, "damaged": ["Cut."]}}, Level.DOUBTFUL),
+        ({"lines": 5, "problem": "", "local": {"begins_at": START + MINUTE, "damaged": []}}, Level.DOUBTFUL),
+        ({"problem": "It is unreachable."}, Level.DOUBTFUL),
+    ],
+    ids=["complete", "damaged", "uncovered", "unreachable"],
+)
+def test_only_a_complete_collection_has_a_good_headline(result, level):
+    assert report.build_collection_report("lines.jsonl", PERIOD, {"web": result}).headline.level is level
