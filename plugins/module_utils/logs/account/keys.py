@@ -9,6 +9,7 @@ A line is its time and its text. A restart repeats both. Two real lines with equ
 from __future__ import annotations
 
 import json
+import re
 import struct
 from collections.abc import Iterable, Iterator, Mapping
 from hashlib import blake2b
@@ -23,6 +24,9 @@ _KEY = struct.Struct(">qq")
 _KEYS_PER_READ = 4096
 _NOT_EVERYWHERE = ("@timestamp", "loki_hour")
 """An output adds or removes these fields."""
+_INVALID_BYTES = re.compile("[\ue080-\ue0ff\ufffd]")
+"""The queue has invalid UTF-8 as it was written. Fluent Bit's JSON drops such a byte, or maps it to the private use
+area (flb_utils_write_str in its source). Other readers replace it with U+FFFD."""
 
 
 def find_text(record: Mapping[str, Any]) -> str | None:
@@ -41,8 +45,7 @@ def make_key(time: int, record: Mapping[str, Any]) -> Key:
         fields = {name: value for name, value in record.items() if name not in _NOT_EVERYWHERE}
         text = json.dumps(_normalize(fields), sort_keys=True, ensure_ascii=False, default=str)
     if not text.isascii():
-        # Each reader replaces invalid UTF-8 in its own way.
-        text = text.replace("\N{REPLACEMENT CHARACTER}", "")
+        text = _INVALID_BYTES.sub("", text)
     return time, int.from_bytes(blake2b(text.encode(errors="ignore"), digest_size=7).digest(), "big")
 
 
