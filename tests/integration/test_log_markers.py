@@ -90,7 +90,7 @@ def test_the_proof_and_the_drill_search_the_backends_of_the_outputs(tmp_path, lo
     backends = "{{ [__dr_drill_settings.logs_primary, __dr_drill_settings.logs_secondary] }}"
     drill = [
         # Only the variables of the role are needed.
-        {"import_role": {"name": "custodes.security_dr.dr_drill", "tasks_from": "log_line"}, "tags": "never"},
+        {"import_role": {"name": "custodes.security_dr.dr_drill", "tasks_from": "step"}, "tags": "never"},
         {"custodes.security_dr.log_marker_info": {"backends": backends}},
     ]
     plays = [

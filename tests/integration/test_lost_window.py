@@ -20,7 +20,6 @@ from typing import Any, NamedTuple
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AuditError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window import access, job
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.lost_window.sources import Source
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from cryptography import x509
 from lab import Lab
@@ -288,7 +287,9 @@ def test_a_search_server_is_a_source_and_the_canary_checks_it(
     server, afternoon = SearchServer(tmp_path / "search", heap="256m"), incident.afternoon
     server.start()
     try:
-        monkeypatch.setattr("ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.export.PAGE", 100)
+        monkeypatch.setattr(
+            "ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.export.PAGE", 100
+        )
         index(server, "logs", incident.lines)
         source = {"name": "search", "type": "opensearch", "url": server.url, "query": "logs"}
         # Only the search further back finds the entries that have the accessors.
