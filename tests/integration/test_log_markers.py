@@ -146,7 +146,7 @@ def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) 
     playbook = make_playbook(tmp_path, "deploy_log_pipeline")
     removed = playbook.run("--check", fluent_bit_state="absent")
     assert removed.rc == 0, removed.output
-    assert "Search for the marker line in every backend" in removed.output
+    assert "PLAY [Verify log delivery]" in removed.output
     assert "changed=0" in removed.output
     refused = playbook.run("--check", "-e", "fluent_bit_outage_hours=0.5")
     assert refused.rc != 0
