@@ -134,7 +134,7 @@ def test_without_promtool_only_the_faults_are_missing(servers):
     assert "has no promtool" in found["gap"]
     assert (found["paging_labels"], found["watches"]) == ({"severity": "page"}, [])
     unpredicted = forecast(stack, "", find_promtool(), predicts=False)
-    assert unpredicted == {**found, "paging_labels": {}, "gap": ""}
+    assert unpredicted == {**found, "gap": ""}
 
 
 def test_a_given_address_replaces_an_unreadable_one_and_gets_the_login(servers):

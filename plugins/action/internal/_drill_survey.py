@@ -149,6 +149,7 @@ class ActionModule(Action):
     def _plan(self) -> Json:
         settings = read_drill_settings(self._task.args["settings"], self._variables["hostvars"])
         survey = self._collect()
+        _warn_of_faults(survey)
         if not self._is_whole() or not (survey.hosts or survey.forecast):
             return {"estate": asdict(Estate(backup_timers=draft.list_backup_timers(survey)))}
         directory = self._kit or Path(settings.records)
@@ -157,7 +158,7 @@ class ActionModule(Action):
         environment = settings.environment or (read_cluster_name(self._kit) if self._kit else "") or "production"
         drafted = draft.make_draft(survey, settings, controller, environment)
         if is_writing:
-            self._write(directory, drafted, survey, controller.ca_files)
+            self._write(directory, drafted, survey, controller.ca_files, settings)
         return {"estate": asdict(drafted.estate)}
 
     def _describe_controller(self, settings: Settings, directory: Path, *, probes: bool) -> draft.Controller:
@@ -170,7 +171,9 @@ class ActionModule(Action):
             time.time(),
         )
 
-    def _write(self, directory: Path, drafted: draft.Draft, survey: Survey, ca_files: CaFiles) -> None:
+    def _write(
+        self, directory: Path, drafted: draft.Draft, survey: Survey, ca_files: CaFiles, settings: Settings
+    ) -> None:
         try:
             if not self._kit:
                 make_work_directory(directory, check_mode=False)
@@ -182,7 +185,17 @@ class ActionModule(Action):
         command = format_playbook(
             "dr_drill", list_inventories(self._variables), is_in_kit="__kit_entry_point" in self._variables
         )
-        show(report.build_report(drafted, survey, path, command))
+        show(report.build_report(drafted, survey, path, command, settings))
+
+
+def _warn_of_faults(survey: Survey) -> None:
+    for host in survey.hosts:
+        for path in host.faults:
+            text = (
+                f"The fault of another drill is still in effect on {host.name}, until its timer rolls it back. "
+                f"To do that now, run the rollback command in {escape_line(path)} there."
+            )
+            Display().warning(escape_message(text))
 
 
 def _without_ca_files(plan: Json) -> Json:

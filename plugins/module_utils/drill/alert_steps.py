@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import re
+
 from ..base.errors import DrillError
 from .fields import ACCEPTED, DELIVERY
 from .procedure import Code, Step
@@ -122,12 +124,21 @@ def _list_prometheus_alerts(part: RunningPart, wait: int) -> list[Json]:
 
 def _check_no_earlier_alert(part: RunningPart, _step: Step, _outcome: Json) -> None:
     name = part.settings.monitoring_labels["alertname"]
-    if _list_prometheus_alerts(part, 0) or has_arrived(part, name):
-        raise DrillError(
-            f"{name} is already firing, or the {get_receiver(part)['type']} receiver still has an earlier alert with "
-            "this name. The drill cannot distinguish that alert from the alert that the drill causes. No fault was "
-            "injected. Wait until the alert has resolved, and delete old alerts from the receiver."
-        )
+    kind = get_receiver(part)["type"]
+    consequence = "The drill could not distinguish it from the alert that the drill causes. No fault was injected."
+    if _list_prometheus_alerts(part, 0):
+        raise DrillError(f"{name} is already firing. {consequence} Wait until the alert has resolved.")
+    part.progress.has_earlier_page = has_arrived(part, name)
+    if part.progress.has_earlier_page and kind != "webhook":
+        raise DrillError(f"The {kind} receiver still has an open alert {name}. {consequence} Close it there.")
+
+
+def _identify(part: RunningPart, alert: Json) -> str:
+    """Return a text that only this page has. A webhook keeps resolved pages, but these began at another time."""
+    if not part.progress.has_earlier_page:
+        return str(part.settings.monitoring_labels["alertname"])
+    # A notification omits the zeros at the end of the fraction.
+    return re.sub(r"(\.\d*?)0*Z$", r"\1", alert["startsAt"]).removesuffix(".")
 
 
 def _await_prometheus_alert(part: RunningPart, step: Step, _outcome: Json) -> None:
@@ -136,8 +147,8 @@ def _await_prometheus_alert(part: RunningPart, step: Step, _outcome: Json) -> No
     if not alerts:
         raise DrillError(
             f"The primary Prometheus server is unavailable, but after {wait} s no Alertmanager has an alert with the "
-            f"labels {labels}. Check the targets, the rules and the Alertmanagers of the secondary server "
-            "(docs/guides/monitoring.md)."
+            f"labels {labels} that is neither silenced nor inhibited. Run assess_monitoring, which follows this alert "
+            "from the targets of the secondary server to the receiver."
         )
     failure = (
         f"Alertmanager has the alert {name}, but it did not arrive at the {get_receiver(part)['type']} receiver within "
@@ -145,7 +156,8 @@ def _await_prometheus_alert(part: RunningPart, step: Step, _outcome: Json) -> No
     )
     # The injection begins when the previous step ends.
     since = part.progress.done[Code.ROLL_BACK_EARLIER.name]
-    result = await_delivery(part, name, since, f"{name} since {alerts[0]['startsAt']}", failure, _CHECK_ROUTES)
+    description = f"{name} since {alerts[0]['startsAt']}"
+    result = await_delivery(part, _identify(part, alerts[0]), since, description, failure, _CHECK_ROUTES)
     part.add_result(step.subject, result)
 
 

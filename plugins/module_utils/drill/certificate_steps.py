@@ -37,8 +37,8 @@ def _check_renewal(part: RunningPart, step: Step, _outcome: Json) -> None:
             "or the command."
         )
     renewals = [Renewal(**one) for one in answer["renewals"]]
-    if any(renewal.kind == AGENT for renewal in renewals):
-        part.progress.agent_hosts.append(step.host)
+    if agents := [renewal for renewal in renewals if renewal.kind == AGENT]:
+        part.progress.agent_files[step.host] = [file for agent in agents for file in agent.files]
     if settings.certificates_renew.get("schedule") == "external":
         part.note(step.subject, "its schedule is external, and was not checked")
     elif answer["obstacle"]:
@@ -107,7 +107,7 @@ def _judge_command_without_ca(part: RunningPart, step: Step, outcome: Json) -> J
     if outcome["rc"]:
         return {"rc": outcome["rc"]}
     # The command of an agent only restarts it, and cannot know the result.
-    if step.host in part.progress.agent_hosts and not _list_changed(part, step, _read_endpoints(part)):
+    if step.host in part.progress.agent_files and not _list_changed(part, step, _read_endpoints(part)):
         return {"problem": "the agent got no new certificate"}
     raise DrillError(
         "The renewal succeeded while the CA was unavailable. Either the command in dr_drill_certificates_renew hides "
@@ -136,6 +136,16 @@ def _renew(part: RunningPart, step: Step, outcome: Json) -> None:
         require_exit_zero("The command in dr_drill_certificates_renew", step, outcome, part.settings.certificates_renew)
     else:
         require_success(_ask_cert_manager(part, part.settings.certificates_objective))
+
+
+def _await_files(part: RunningPart, step: Step, _outcome: Json) -> None:
+    """The command for an agent may delete its files, and a running server does not miss them."""
+    files, wait = part.progress.agent_files.get(step.host), part.settings.certificates_objective
+    if files and (missing := part.ask_host("await_files", {"files": files, "wait": wait})["missing"]):
+        raise DrillError(
+            f"The forced renewal has removed {', '.join(missing)}, and the agent has not written a new certificate "
+            f"within {wait} s. The server may not start again without it. Read the agent's log, and repair it now."
+        )
 
 
 def _list_own(part: RunningPart, step: Step, served: Mapping[str, Json]) -> list[str]:
@@ -169,9 +179,10 @@ def _await_certificate(part: RunningPart, step: Step, _outcome: Json) -> None:
         part.fail(name, problem)
     if not new:
         raise DrillError(
-            f"The certificate of {step.subject} was renewed, but after {settings.certificates_objective} s no endpoint "
-            f"of it has a new certificate that is valid from {earliest}Z or later. Check that the server loads a "
-            "renewed certificate. If the CA backdates certificates further, raise dr_drill_certificates_backdate."
+            f"The forced renewal of {step.subject} reported no error, but after {settings.certificates_objective} s no "
+            f"endpoint of it has a new certificate that is valid from {earliest}Z or later. Check that a certificate "
+            "was issued, and that the server loads it. If the CA backdates certificates further, raise "
+            "dr_drill_certificates_backdate."
         )
     seconds = part.clock() - progress.renewal_started_at
     before = [served[name] for name in _list_own(part, step, served)]
@@ -201,5 +212,6 @@ STEPS: StepTable = {
     Code.CHECK_ENDPOINTS: _check_endpoints,
     Code.RENEW_WITHOUT_CA: _renew_without_ca,
     Code.RENEW: _renew,
+    Code.AWAIT_FILES: _await_files,
     Code.AWAIT_CERTIFICATE: _await_certificate,
 }

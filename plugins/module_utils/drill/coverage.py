@@ -199,7 +199,7 @@ def get_reach(part: Part) -> Optional[Reach]:
 def format_title(part: Part) -> str:
     """Return the title of a part, with how much the part covers."""
     reach = get_reach(part)
-    return f"{part['title']} ({reach.describe()})" if reach else part["title"]
+    return f"{part['title']} (covers {reach.describe()})" if reach else part["title"]
 
 
 def has_surveyed(record: DrillRecord) -> bool:

@@ -23,6 +23,7 @@ class Estate:
         defects: by part, the defect of each host that has one.
         backup_timers: by host with a backup agent, "stopped", "disabled" or "".
         senders: by Prometheus server, the reason why its alerts reach no Alertmanager, or "".
+        real_labels: the static labels of the alerting rules, and those that a new plan would give the test alert.
         owners: the host of each TLS endpoint, by the endpoint's address.
         served: by host, the certificates of its listeners, as `renewal_schedules.Certificate` has them.
     """
@@ -34,5 +35,6 @@ class Estate:
     defects: dict[str, dict[str, str]] = field(default_factory=dict)
     backup_timers: dict[str, str] = field(default_factory=dict)
     senders: dict[str, str] = field(default_factory=dict)
+    real_labels: list[Json] = field(default_factory=list)
     owners: dict[str, str] = field(default_factory=dict)
     served: dict[str, list[Json]] = field(default_factory=dict)

@@ -61,6 +61,7 @@ class Code(Enum):
     CHECK_ENDPOINTS = "Check that every endpoint has a valid certificate"
     RENEW_WITHOUT_CA = "Check that the renewal fails while the CA is down"
     RENEW = "Renew the certificate"
+    AWAIT_FILES = "Wait until an agent has written the files of its certificate"
     AWAIT_CERTIFICATE = "Wait until an endpoint serves the new certificate"
     SEND_ALERT = "Send the DR_DRILL_TEST alert"
     AWAIT_TEST_ALERT = "Wait until DR_DRILL_TEST reaches the receiver"
@@ -138,8 +139,9 @@ class Progress:
         faults: by host, the ``fault`` and any ``rollback_failure``.
         lines: by host, its name (``item``), and the ``marker`` and the time (``since``) of its logged line.
         certificates: by endpoint, the fingerprint of its certificate while the CA is down.
-        agent_hosts: the hosts on which a running agent renews the certificate.
+        agent_files: by host on which an agent renews certificates, the files of the agent.
         failed_renewals: by subject, the ``rc`` or the ``problem`` of the renewal while the CA is down.
+        has_earlier_page: whether the receiver had the alert of the monitoring part before the fault.
         scanners, miners: by host, the answers about its scanner and its simulated miner.
         scan: what the host scan printed about the miner and its delivery.
         has_leftovers: whether a killed drill may have left data on the DR cluster.
@@ -160,10 +162,11 @@ class Progress:
     faults: dict[str, Json] = field(default_factory=dict)
     lines: dict[str, Json] = field(default_factory=dict)
     certificates: dict[str, str] = field(default_factory=dict)
-    agent_hosts: list[str] = field(default_factory=list)
+    agent_files: dict[str, list[str]] = field(default_factory=dict)
     failed_renewals: dict[str, Json] = field(default_factory=dict)
     renewal_started_at: float = 0.0
     alert_sent_at: float = 0.0
+    has_earlier_page: bool = False
     scanners: dict[str, Json] = field(default_factory=dict)
     miners: dict[str, Json] = field(default_factory=dict)
     scan: str = ""
@@ -228,6 +231,8 @@ def _certificates(settings: Settings, dry_run: bool) -> Iterator[Step]:
     yield from _for_each_fault_host(Code.ROLL_BACK, "certificates", settings)
     for renewal in renewals:
         yield renewal
+        if renewal.host:
+            yield renewal._replace(code=Code.AWAIT_FILES, tasks="on_host")
         yield renewal._replace(code=Code.AWAIT_CERTIFICATE, tasks="step")
 
 

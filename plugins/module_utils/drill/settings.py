@@ -46,6 +46,7 @@ class Settings:
         estate: the fields of `Estate`.
         logs_problem: the reason why the log backends do not follow from Fluent Bit's outputs.
         planned_parts, host_detection_hosts, host_detection_by_timer: values that only dr_drill_plan has.
+        has_planned_labels: whether `alerting_labels` are those of the plan.
         started_parts: with a plan, the result that `list_started_parts` had without it.
     """
 
@@ -113,6 +114,7 @@ class Settings:
     planned_parts: Sequence[str] = ()
     host_detection_hosts: Sequence[str] = ()
     host_detection_by_timer: bool = False
+    has_planned_labels: bool = False
     started_parts: Optional[Sequence[str]] = None
 
     @cached_property

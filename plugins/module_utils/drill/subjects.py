@@ -35,6 +35,18 @@ def judge_from_search(part: RunningPart) -> None:
         for url, problem in estate.senders.items():
             if problem:
                 part.fail(url, problem)
+        _judge_planned_labels(part)
+
+
+def _judge_planned_labels(part: RunningPart) -> None:
+    """A test alert with outdated labels can arrive although no real alert does."""
+    planned, real = part.settings.alerting_labels, part.settings.found.real_labels
+    if part.settings.has_planned_labels and real and not any(planned.items() <= labels.items() for labels in real):
+        part.fail(
+            "drill.yml",
+            f"No alerting rule has the labels {planned} of the test alert, so its route says nothing about real "
+            "alerts. Check the rules, the external labels and the routes with assess_monitoring, and rehearse again.",
+        )
 
 
 def record_verdicts(part: RunningPart) -> None:

@@ -27,7 +27,7 @@ options:
   step:
     description: Step of the drill.
     type: str
-    choices: [survey, check_renewal, check_scanner, await_scan, start_miner, remove_miner]
+    choices: [survey, check_renewal, await_files, check_scanner, await_scan, start_miner, remove_miner]
     required: true
   request:
     description: Input that the controller has prepared for the step.
@@ -58,7 +58,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.hosts i
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 _MINER_STEPS = ["start_miner", "remove_miner"]
-_STEPS = ["survey", "check_renewal", "check_scanner", "await_scan", *_MINER_STEPS]
+_STEPS = ["survey", "check_renewal", "await_files", "check_scanner", "await_scan", *_MINER_STEPS]
 
 
 def main() -> None:
@@ -92,6 +92,8 @@ def _run_step(step: str, request: dict[str, Any], run: Run) -> dict[str, Any]:
         return {}
     if step == "check_renewal":
         return survey.check_renewal(run, request)
+    if step == "await_files":
+        return survey.await_files(**request)
     if obstacle := survey.find_obstacle():
         return {"obstacle": obstacle}
     if step == "survey":

@@ -80,6 +80,7 @@ def _make_forecast():
         "monitors": [{"url": f"http://{name}:9090", "problem": ""} for name in ("mon-1", "mon-2")],
         "watches": [watch],
         "paging_labels": {"severity": "page"},
+        "rule_labels": [{"severity": "page", "team": "db"}],
         "blocked_log_alerts": [],
         "username": "",
         "ca_pem": "",

@@ -18,7 +18,7 @@ class Alertmanagers(Simulation):
 
     def __init__(self, receiver="webhook", **changes):
         given = {"alertmanagers": [FIRST, SECOND], "alerting_labels": {}, "receiver": {"type": receiver}}
-        super().__init__("alerting", **given, **changes)
+        super().__init__("alerting", **{**given, **changes})
         self.mute = set()
         self.firing = []
         self.resolved = []
@@ -69,6 +69,50 @@ def test_a_prometheus_that_reaches_no_alertmanager_fails_the_part():
     result = alertmanagers.play()
     assert result["failure_reason"] == "https://prom-2: No Alertmanager."
     assert alertmanagers.list_subjects("passed") == [FIRST, SECOND]
+
+
+@pytest.mark.parametrize(
+    ("environment", "is_planned", "failed"), [("prod", True, []), ("live", True, ["drill.yml"]), ("live", False, [])]
+)
+def test_the_planned_labels_must_still_be_those_of_a_rule(environment, is_planned, failed):
+    estate = {"real_labels": [{"priority": "P1", "env": environment, "team": "db"}]}
+    labels = {"priority": "P1", "env": "prod"}
+    alertmanagers = Alertmanagers(estate=estate, alerting_labels=labels, has_planned_labels=is_planned)
+    alertmanagers.play()
+    assert alertmanagers.list_subjects("failed") == failed
+
+
+class Watcher(Simulation):
+    """The fault fires an alert. The webhook has a resolved page with its name, and the new one if it `delivers`."""
+
+    def __init__(self, starts_at, notified_as, delivers, receiver="webhook"):
+        fault = {"host": "mon-2", "unreachable": ["mon-1:9090"]}
+        given = {"alertmanagers": [FIRST], "receiver": {"type": receiver}, "monitoring_labels": {"alertname": "Down"}}
+        super().__init__("monitoring", monitoring_fault=fault, **given)
+        self._starts_at = starts_at
+        self._page = f"Down {notified_as}" if delivers else ""
+
+    def alertmanager_alert_info(self, **_options):
+        return {"alerts": [{"startsAt": self._starts_at}] if self.blocked else []}
+
+    def alert_receiver_info(self, marker, **_options):
+        pages = "Down 2027-01-15T07:00:00.5Z" + (self._page if self.blocked else "")
+        return {"arrived": marker in pages, "problem": "", "arrived_at": self.part.clock(), "alert_id": marker}
+
+
+@pytest.mark.parametrize("delivers", [True, False])
+@pytest.mark.parametrize(("listed", "notified"), [(".123Z", ".123Z"), (".120Z", ".12Z"), (".000Z", "Z")])
+def test_an_old_page_in_a_webhook_neither_blocks_nor_passes_the_monitoring_part(listed, notified, delivers):
+    watcher = Watcher(f"2027-01-15T08:00:10{listed}", f"2027-01-15T08:00:10{notified}", delivers)
+    result = watcher.play()
+    assert watcher.touched == {"mon-2"}
+    assert ("failure_reason" not in result) == delivers
+
+
+def test_a_pager_would_merge_the_alert_into_its_open_incident():
+    watcher = Watcher("", "", delivers=True, receiver="pagerduty")
+    assert "still has an open alert Down" in watcher.play()["failure_reason"]
+    assert not watcher.touched
 
 
 @pytest.mark.parametrize("state", ["stopped", "disabled"])

@@ -49,11 +49,15 @@ class WebServers(Simulation):
         self.other_ca = set()
         self.not_reloaded = set()
         self.invalid = set()
+        self.removed_files = []
         self._serials = dict.fromkeys(OWNERS, 1)
 
     def check_renewal(self, **_request):
         renewals = [asdict(job) for job in self.jobs[self.host]]
         return {"has_program": self.host not in self.without_program, "obstacle": "", "renewals": renewals}
+
+    def await_files(self, files, wait):
+        return {"missing": [file for file in files if file in self.removed_files]}
 
     def run_command(self):
         self.part.sleep(5)
@@ -126,6 +130,14 @@ def test_only_the_command_of_an_agent_may_succeed_without_the_ca():
     servers.status_without_ca["web-1"] = 0
     servers.play()
     assert list(servers.failures) == ["web-1"]
+
+
+def test_a_file_that_the_agent_does_not_write_again_is_named():
+    servers = WebServers()
+    servers.removed_files = ["/etc/web.pem"]
+    servers.play()
+    assert list(servers.failures) == ["web-2"]
+    assert "has removed /etc/web.pem" in servers.failures["web-2"]
 
 
 def test_an_agent_that_gets_a_certificate_shows_that_the_fault_is_not_real():

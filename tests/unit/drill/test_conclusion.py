@@ -27,7 +27,7 @@ def conclude_logs(failure_reason="Down.", not_drilled=None, stop_on_failure=Fals
 
 def test_the_summary_has_the_reach_and_the_first_failures():
     shown = [f"  failed: {text}" for text in FAILURES[:10]]
-    expected = ["failed: Logs work (13 of 14 hosts)", *shown, "  and 2 more in the record"]
+    expected = ["failed: Logs work (covers 13 of 14 hosts)", *shown, "  and 2 more in the record"]
     assert conclude_logs()["summary"][:12] == expected
 
 

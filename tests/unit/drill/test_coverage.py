@@ -286,5 +286,5 @@ def test_a_part_says_how_much_it_covers(tmp_path, reach, text, limit):
     assert get_status(tmp_path) == f"Complete.{limit}"
     for render in (render_html, render_markdown):
         page = render(records, [], TODAY).replace("\\", "")
-        assert f"Title ({text})" in page
+        assert f"Title (covers {text})" in page
         assert "covered:" not in page

@@ -39,6 +39,20 @@ def test_a_healthy_estate_has_every_part(answers):
     assert plan["monitoring"]["labels"] == {"alertname": "InstanceDown"}
 
 
+@pytest.mark.parametrize(
+    ("paging", "rule", "expected"),
+    [
+        ({"priority": "P1", "env": "prod"}, {"priority": "P1", "env": "prod"}, {"priority": "P1"}),
+        ({"team": "db"}, {"team": "db"}, {}),
+        ({"severity": "critical"}, {"level": "5"}, {}),
+        ({"severity": "critical"}, {"severity": "critical"}, None),
+    ],
+)
+def test_a_real_page_has_the_labels_that_abort_the_drill(answers, paging, rule, expected):
+    answers.forecast.update(paging_labels=paging, rule_labels=[rule])
+    assert answers.draft().plan.get("abort_labels") == expected
+
+
 @pytest.mark.parametrize("part", ["logs", "certificates", "host_detection", "monitoring"])
 def test_a_fault_needs_nftables(answers, part):
     for answer in answers.hosts.values():

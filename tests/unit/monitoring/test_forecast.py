@@ -10,7 +10,10 @@ from unittest.mock import Mock
 import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.cut_off import explain_cut_off
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.cut_off import (
+    explain_cut_off,
+    explain_silence,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.paging import PagingLabels
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.rulebook import Rulebook
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Sample, Target
@@ -53,6 +56,16 @@ def test_paging_labels(default, routes, expected):
     config = {"global": {"external_labels": {"site": "east"}}}
     monitor = Mock(notifiers=[notifier], rulebook=Rulebook([{"rules": rules}]), config=config)
     assert PagingLabels([monitor], "DR_DRILL_TEST").choose() == expected
+
+
+@pytest.mark.parametrize(("pattern", "is_silenced"), [(".+", True), ("web", False)])
+def test_a_silence_for_all_targets_is_a_problem(pattern, is_silenced):
+    silence = {"id": "s1", "status": {"state": "active"}, "startsAt": "1970-01-01T00:00:00Z"}
+    silence.update(endsAt="1970-01-02T00:00:00Z", matchers=[{"name": "job", "value": pattern, "isRegex": True}])
+    rulebook = Rulebook([{"rules": [{"name": "Down", "query": "up == 0", "labels": PAGE}]}])
+    targets = {job: Target(job, "host", job, "", 1) for job in ("web", "db")}
+    monitor = Mock(notifiers=[Mock(silences=[silence])], rulebook=rulebook, config={}, targets=targets)
+    assert ("Expire the silence s1" in explain_silence(monitor, 9000)) == is_silenced
 
 
 def explain(links=(), unread=(), scraped=(), counts=(), earlier=()):

@@ -112,6 +112,39 @@ def test_broken_cron_file(machine, path, text, mode, cause):
     assert renewal.name in renewal.problem
 
 
+@pytest.mark.parametrize(
+    ("text", "is_broken"),
+    [
+        ("@daily root refresh\n", True),
+        ("@daily root /opt/renew.sh\n", True),
+        ("PATH=/usr/local/bin:/usr/bin\n@daily root refresh\n", False),
+        ("@daily root . /etc/profile; refresh\n", False),
+    ],
+)
+def test_program_outside_of_the_path_of_cron(machine, text, is_broken):
+    machine.write("/usr/local/bin/certbot", "\0", 0o755)
+    machine.write("/opt/renew.sh", "#!/bin/sh\ncertbot renew\n", 0o755)
+    machine.write(TABLE, text)
+    assert ("PATH lacks /usr/local/bin" in machine.find_one().problem) == is_broken
+
+
+@pytest.mark.parametrize(
+    ("properties", "is_broken"),
+    [
+        ({"ProtectSystem": "full"}, True),
+        ({"ProtectSystem": "strict", "ReadWritePaths": "/var/log"}, True),
+        ({"ProtectSystem": "yes"}, False),
+        ({"ProtectSystem": "strict", "ReadWritePaths": "/var/log -/etc/tls"}, False),
+        ({"ProtectSystem": "full", "ConfigurationDirectory": "tls"}, False),
+        ({"ProtectSystem": "full", "ExecStartPostEx": "{ path=/bin/cp ; flags=privileged }"}, False),
+    ],
+)
+def test_service_that_cannot_write_its_certificate(machine, properties, is_broken):
+    machine.add_timer()
+    machine.units["refresh.service"].update(properties)
+    assert (f"makes {CERT} read-only" in machine.find_one().problem) == is_broken
+
+
 def test_cron_file_of_another_owner(machine):
     machine.write(TABLE, LINE)
     host = Host(machine.run, machine.now, str(machine.root))

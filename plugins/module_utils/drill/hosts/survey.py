@@ -24,6 +24,7 @@ from ...pki.users.search import Request, search
 from ...proc.procfs import Proc
 from ...proc.sockets import format_address
 from ...vault.node.agent import status as agent_status
+from .. import fault
 from ..rollback_timer import SYSTEMD
 from ..unreachable_fault import find_nft
 from .scanner import describe_scanner
@@ -49,7 +50,7 @@ def survey(run: Run, request: Mapping[str, Any]) -> Json:
             further ``addresses`` that a fault may block.
     """
     host = _Host(run)
-    answer: Json = {"backup_timer": host.check_backup_timer()}
+    answer: Json = {"backup_timer": host.check_backup_timer(), "faults": _list_faults()}
     if not request["is_whole"]:
         return answer
     found = host.search_certificates()
@@ -75,6 +76,14 @@ def check_renewal(run: Run, request: Mapping[str, Any]) -> Json:
     answer: Json = {"has_program": not program or _is_command(run, program), "obstacle": find_obstacle()}
     renewals = [] if answer["obstacle"] else find_renewals(run, time.time(), request["files"], request["programs"])
     return {**answer, "renewals": [asdict(renewal) for renewal in renewals]}
+
+
+def await_files(files: Sequence[str], wait: float) -> Json:
+    """Return the files that are still ``missing`` after `wait` seconds."""
+    deadline = time.monotonic() + wait
+    while (missing := [file for file in files if not os.path.exists(file)]) and time.monotonic() < deadline:
+        time.sleep(1)
+    return {"missing": missing}
 
 
 def _is_command(run: Run, program: str) -> bool:
@@ -106,6 +115,11 @@ class _Host:
         return search(
             Request(_CERTIFICATE_DIRECTORIES, (), (), ()), find_system_store(_find_program), Proc(), self._run
         )
+
+
+def _list_faults() -> list[str]:
+    states = sorted(fault.DIRECTORY.glob("*.json"))
+    return [str(state) for state in states if not state.with_suffix(".rolled-back").exists()]
 
 
 def _find_program(name: str) -> Optional[str]:

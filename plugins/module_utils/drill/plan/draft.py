@@ -114,6 +114,7 @@ def _describe_estate(
         defects={name: proposal.defects for name, proposal in present.items()},
         backup_timers=list_backup_timers(survey),
         senders=monitoring.list_senders(survey),
+        real_labels=monitoring.list_real_labels(survey),
         owners=owners,
         served={user.host.name: [one._asdict() for one in user.served] for user in users},
     )

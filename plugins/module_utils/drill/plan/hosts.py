@@ -18,6 +18,7 @@ Json = dict[str, Any]
 
 _ANSWER = {
     "backup_timer": str,
+    "faults": [str],
     "has_nft": bool,
     "pipeline": {"backends": {str: {"host": str, "ca_pem": str}}, "uses_proxy": bool},
     "scanner": {"problems": [str], "has_webhook": bool, "log_store": str, "max_pause": float},
@@ -32,11 +33,13 @@ class Host:
 
     Attributes:
         address: the name or the IP address by which the controller reaches it.
+        faults: the state files of the faults that are in effect on it.
     """
 
     name: str
     address: str
     backup_timer: str | None = None
+    faults: Sequence[str] = ()
     has_nft: bool = False
     pipeline: Json = field(default_factory=dict)
     scanner: Json = field(default_factory=dict)

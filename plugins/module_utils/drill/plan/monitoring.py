@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from urllib.parse import urlsplit
 
+from ...monitoring.assessment.unrouted import URGENT
 from ...net.addresses import format_host_port, split_host_port
 from .hosts import Host, Json, Survey
 from .proposal import NFT, CaFiles, Proposal, describe_fault
@@ -37,10 +38,21 @@ def describe_stop_condition(survey: Survey, ca_files: CaFiles) -> Json:
     if forecast["ca_pem"]:
         options["ca_cert"] = ca_files.add(forecast["ca_pem"])
     values: Json = {"alertmanagers": urls, **({"alertmanager_options": options} if options else {})}
-    severity = forecast["paging_labels"].get("severity", _CRITICAL["severity"])
-    if severity != _CRITICAL["severity"]:
-        values["abort_labels"] = {"severity": severity}
-    return values
+    abort_labels = _choose_abort_labels(forecast)
+    return values if abort_labels == _CRITICAL else {**values, "abort_labels": abort_labels}
+
+
+def _choose_abort_labels(forecast: Json) -> Json:
+    """Return the labels that make an alert a page. If no rule has such labels, every alert must abort the drill."""
+    paging = forecast["paging_labels"] or _CRITICAL
+    urgent = {name: value for name, value in paging.items() if name == "severity" or URGENT.search(f"{name}={value}")}
+    return urgent if any(urgent.items() <= labels.items() for labels in forecast["rule_labels"]) else {}
+
+
+def list_real_labels(survey: Survey) -> list[Json]:
+    """Return the labels of which a test alert must have a subset, so that it takes the route of a real alert."""
+    rule_labels = survey.forecast.get("rule_labels")
+    return [survey.forecast["paging_labels"], *rule_labels] if rule_labels else []
 
 
 def propose_alerting(survey: Survey) -> Proposal:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Section, Verdict
 from ..coverage import get_label
+from ..settings import Settings
 from .draft import Draft
 from .file import NAME
 from .hosts import Survey
@@ -19,7 +20,7 @@ from .proposal import Proposal
 _MAX_NOTICES = 10
 
 
-def build_report(draft: Draft, survey: Survey, path: Path, command: str) -> Report:
+def build_report(draft: Draft, survey: Survey, path: Path, command: str, settings: Settings) -> Report:
     """Return the report. `path` is the file with the plan, and `command` runs the playbook with its inventory."""
     ready = [proposal for proposal in draft.proposals.values() if proposal.values]
     notices = [
@@ -36,7 +37,7 @@ def build_report(draft: Draft, survey: Survey, path: Path, command: str) -> Repo
         f"{len(survey.hosts)} of {total} hosts were searched",
         attention=notices,
         sections=[Section("Parts", [_describe(name, proposal) for name, proposal in draft.proposals.items()])],
-        next_steps=list(_iter_steps(draft, path, command)) if ready else [],
+        next_steps=list(_iter_steps(draft, path, command, settings)) if ready else [],
     )
 
 
@@ -49,14 +50,15 @@ def _describe(name: str, proposal: Proposal) -> Row:
     return Row(label, Verdict("found", Level.GOOD), Evidence(" ".join(proposal.notes), proposal.covers))
 
 
-def _iter_steps(draft: Draft, path: Path, command: str) -> Iterator[Fix]:
+def _iter_steps(draft: Draft, path: Path, command: str, settings: Settings) -> Iterator[Fix]:
     reviewed = path.with_name(NAME)
     if path == reviewed:
         yield Fix(f"Review {path}. This rehearsal has not used it, unless you have loaded it.")
     else:
         advice = f"{NAME} differs from what the hosts have now, and was not changed. Compare the files:"
         yield Fix(advice, shlex.join(["diff", str(reviewed), str(path)]))
-    names = dict.fromkeys(one.to_type[0] for one in draft.proposals.values() if one.values and one.to_type)
+    needed = dict.fromkeys(one.to_type[0] for one in draft.proposals.values() if one.values and one.to_type)
+    names = [name for name in needed if not getattr(settings, name.removeprefix("dr_drill_"))]
     values = f"Set {' and '.join(names)}, as the end of the file shows. " if names else ""
     rehearsal = shlex.join(["-e", f"@{reviewed}", "-e", "dr_drill_mode=rehearsal"])
     yield Fix(f"{values}Then rehearse these parts:", f"{command} {rehearsal}")

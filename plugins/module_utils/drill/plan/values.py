@@ -51,7 +51,9 @@ def read_settings(values: Mapping[str, Any], hostvars: Mapping[str, Mapping[str,
     # The values that the operator adds to a plan must not bring back a part that was deleted from it.
     without_additions = replace(own, certificates_renew={}, receiver={}, host_detection_receiver={})
     started = without_additions.list_started_parts()
-    return replace(own, **used, planned_parts=parts, started_parts=started)
+    return replace(
+        own, **used, planned_parts=parts, started_parts=started, has_planned_labels="alerting_labels" in used
+    )
 
 
 def _is_set(own: Settings, name: str) -> bool:

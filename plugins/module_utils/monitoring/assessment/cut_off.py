@@ -1,16 +1,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find evidence that the alerts of a Prometheus reach no Alertmanager. A doubt is no evidence."""
+"""Find evidence that no alert of a Prometheus gets through an Alertmanager. A doubt is no evidence."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from itertools import product
 from urllib.parse import urlsplit
 
 from ..prometheus.matchers import Matcher, format_selector, require
-from .delivery import Delivery
+from .delivery import Delivery, find_silence, is_heartbeat
+from .relabeling import relabel
 from .stack import Monitor, Stack
 
 _WINDOW_SECONDS = 300
@@ -34,6 +36,22 @@ def explain_cut_off(stack: Stack, delivery: Delivery, monitor: Monitor, now: flo
     if all(problems):
         return f"{start}: {'; '.join(problems)}."
     return ""
+
+
+def explain_silence(monitor: Monitor, now: float) -> str:
+    """Return a sentence if silences mute each rule for each target, or "". A test alert has no target to match them."""
+    rules = [rule for rule in monitor.rulebook.rules if rule.is_alert and not is_heartbeat(rule)]
+    fix = ""
+    for notifier, rule, target in product(monitor.notifiers, rules, monitor.targets.values()):
+        labels = {**target.labels, "job": target.job, "instance": target.instance, **rule.labels}
+        sent = relabel(monitor.config, {**labels, "alertname": rule.name})
+        if not sent:
+            continue
+        silenced = find_silence(notifier, sent, now)
+        if not silenced:
+            return ""
+        fix = silenced.fix
+    return f"The alerts of {monitor.url} are silenced for all its targets. {fix}" if fix else ""
 
 
 def _iter_link_problems(stack: Stack, delivery: Delivery, monitor: Monitor, *, has_delivered: bool) -> Iterator[str]:

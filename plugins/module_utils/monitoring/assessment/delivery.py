@@ -141,7 +141,7 @@ class Delivery:
     def _iter_open_routes(self, monitor: Monitor, alert: Labels) -> Iterator[tuple[Notifier, Labels, Route]]:
         labels = relabel(monitor.config, alert)
         for notifier in monitor.notifiers:
-            if not labels or _find_silence(notifier, labels, self._now):
+            if not labels or find_silence(notifier, labels, self._now):
                 continue
             if not self._get_present(notifier).find_inhibition(labels, _ARRIVED):
                 routes = route_alert(notifier.config, labels)
@@ -191,7 +191,7 @@ class Delivery:
             delays["Alertmanager's wait for its peers"] = _PEER_TIMEOUT * missing_peers
             sent_at = self._now + sum(delays.values())
             obstacle = (
-                _find_silence(notifier, labels, sent_at)
+                find_silence(notifier, labels, sent_at)
                 or present.find_inhibition(labels, latest)
                 or predicted.find_inhibition(labels, sum(firing.delays.values()) + hold)
             )
@@ -259,7 +259,7 @@ def _index_firings(firings: Sequence[Firing], notifier: Notifier) -> _Alerts:
     return _Alerts(notifier, [(seconds, labels) for seconds, labels in alerts if labels])
 
 
-def _find_silence(notifier: Notifier, labels: Labels, moment: float) -> Optional[Outcome]:
+def find_silence(notifier: Notifier, labels: Labels, moment: float) -> Optional[Outcome]:
     """Return the silence that suppresses an alert at a Unix time."""
     name = labels.get("alertname", "")
     for silence in notifier.silences:

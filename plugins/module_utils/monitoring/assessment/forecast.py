@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from ...base.errors import AlertingError
-from .cut_off import explain_cut_off
+from .cut_off import explain_cut_off, explain_silence
 from .delivery import Delivery
 from .effects import stop
 from .failures import Failures
@@ -45,6 +45,7 @@ class Forecast:
         username: the login with which all of them were read, or "".
         monitors: the ``url`` of each Prometheus, and the ``problem`` if its alerts reach no Alertmanager.
         paging_labels: the labels with which the test alert takes the route of the team's pages.
+        rule_labels: the distinct static labels of the alerting rules.
         watches: the faults in which a Prometheus cannot scrape another one and pages, the best first.
         blocked_log_alerts: the alerts if Fluent Bit cannot reach the backend of its primary output.
         gap: the reason why no alerts were predicted, or "".
@@ -54,6 +55,7 @@ class Forecast:
     username: str
     monitors: list[dict[str, str]]
     paging_labels: Mapping[str, str] = field(default_factory=dict)
+    rule_labels: list[Mapping[str, str]] = field(default_factory=list)
     watches: list[dict[str, Any]] = field(default_factory=list)
     blocked_log_alerts: list[ExpectedAlert] = field(default_factory=list)
     gap: str = ""
@@ -73,7 +75,7 @@ def forecast(stack: Stack, username: str, promtool: str, *, predicts: bool) -> d
     Args:
         username: the login of the operator's addresses.
         promtool: the path of that program, or "" if it is missing.
-        predicts: whether to fill `paging_labels` and the fields after it.
+        predicts: whether to fill `watches` and `blocked_log_alerts`.
     """
     now = read_clock(stack.monitors[0].api)
     delivery = Delivery(stack, now)
@@ -81,14 +83,19 @@ def forecast(stack: Stack, username: str, promtool: str, *, predicts: bool) -> d
     given = {notifier.url for notifier in stack.given_notifiers}
     # A discovered address must never get the login.
     has_login = bool(alertmanagers) and given.issuperset(alertmanagers)
-    monitors = [{"url": one.url, "problem": explain_cut_off(stack, delivery, one, now)} for one in stack.monitors]
+    monitors = [
+        {"url": one.url, "problem": explain_cut_off(stack, delivery, one, now) or explain_silence(one, now)}
+        for one in stack.monitors
+    ]
     result = Forecast(alertmanagers, username if has_login else "", monitors)
-    if predicts:
-        try:
-            result.paging_labels = PagingLabels(stack.monitors, _TEST_ALERT).choose()
+    paging = PagingLabels(stack.monitors, _TEST_ALERT)
+    try:
+        result.paging_labels = paging.choose()
+        result.rule_labels = paging.list_label_sets()
+        if predicts:
             _predict_faults(result, stack, delivery, promtool, now)
-        except AlertingError as error:
-            result.gap = str(error)
+    except AlertingError as error:
+        result.gap = str(error)
     return asdict(result)
 
 

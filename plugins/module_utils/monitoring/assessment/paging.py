@@ -41,8 +41,7 @@ class PagingLabels:
 
     def choose(self) -> Labels:
         """Return the labels, or none if no labels reach a receiver that notifies. Raises AlertingError."""
-        distinct = {frozenset(labels.items()): labels for labels in (_USUAL, *self._iter_label_sets())}
-        candidates = [labels for labels in distinct.values() if self._list_routes(labels)]
+        candidates = [labels for labels in (_USUAL, *self.list_label_sets()) if self._list_routes(labels)]
         if not candidates:
             return {}
         best = max(candidates, key=self._rate)
@@ -53,8 +52,11 @@ class PagingLabels:
                 best = _omit(best, name)
         return best
 
+    def list_label_sets(self) -> list[Labels]:
+        """Return the static labels of the rules as Alertmanager gets them, because a test alert bypasses Prometheus."""
+        return list({frozenset(labels.items()): labels for labels in self._iter_label_sets()}.values())
+
     def _iter_label_sets(self) -> Iterator[Labels]:
-        """Yield the static labels of each rule as Alertmanager gets them, because a test alert bypasses Prometheus."""
         for monitor in self._monitors:
             for rule in monitor.rulebook.rules:
                 if not rule.is_alert or is_heartbeat(rule):

@@ -11,18 +11,19 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 
 from ...base.times import format_utc
-from .commands import check_programs, expand, list_programs
+from .commands import CLIENTS, check_programs, expand, list_programs
 from .cron_journal import CronJournal
 from .crontabs import CronJob, list_jobs
-from .host import Host
+from .host import SYSTEM_DIRECTORIES, Host
 from .pauses import compute_cron_pause
 from .renewal import CRON, Renewal
 from .signs import Signs
-from .sources import get_home, read_sources
+from .sources import Sources, get_home, read_sources
 from .units import Unit
 
 _DAEMONS = ("cron.service", "crond.service", "cronie.service")
 _YIELDS_TO_SYSTEMD = re.compile(r"! +-d +/run/systemd/system|-d +/run/systemd/system/? +\](?:; *then\s+| *&& *)exit")
+_SETS_PATH = re.compile(r"\bPATH ?=|(?:^|[\s;&])(?:source|\.) |sh +(?:-l|--login)|\b(?:sudo|su|systemctl +start) ")
 _RELOAD_SECONDS = 60
 """cron notices a changed file at the next full minute."""
 
@@ -46,15 +47,16 @@ class Cron:
             is_replaced_by_timer = bool(self.units) and bool(_YIELDS_TO_SYSTEMD.search(job.command))
             if is_replaced_by_timer or os.path.basename(job.path).startswith("custodes-"):
                 continue
-            if renewal := self._recognize(signs, job):
+            sources = self._read_sources(job)
+            if renewal := signs.recognize(job.name, CRON, sources):
                 renewal.max_pause = compute_cron_pause(job.schedule)
                 renewal.evidence, missed_runs = self._check_runs(job, renewal.max_pause)
-                cause = self._check_setup(job) or missed_runs
+                cause = self._check_setup(job) or self._check_search_path(job, sources) or missed_runs
                 if cause:
                     renewal.problem = f"The renewal job in {_describe(job)} does not run: {cause}."
                 yield renewal
 
-    def _recognize(self, signs: Signs, job: CronJob) -> Renewal | None:
+    def _read_sources(self, job: CronJob) -> Sources:
         home = get_home(self.host, job.user)
         command = job.path if job.is_script else job.command
         # Its service does the work of a job such as `systemctl start renew.service`.
@@ -62,8 +64,7 @@ class Cron:
             service = self.units.get(name) or self.units.get(f"{name}.service")
             if service and service.get("Type") == "oneshot":
                 command = "\n".join([command, *service.list_commands("ExecStart")])
-        sources = read_sources(self.host, command, {"HOME": home, **job.variables}, home)
-        return signs.recognize(job.name, CRON, sources)
+        return read_sources(self.host, command, {"HOME": home, **job.variables}, home)
 
     def _check_setup(self, job: CronJob) -> str:
         if self.units and not self.daemon:
@@ -76,6 +77,23 @@ class Cron:
             return ""
         programs = list_programs(expand(job.command, job.variables))
         return check_programs(self.host, programs, job.variables.get("PATH", ""))
+
+    def _check_search_path(self, job: CronJob, sources: Sources) -> str:
+        """Return a cause if the job calls a program that the operator's shell finds, and cron's does not."""
+        inherits_path = self.daemon and "-P" in self.daemon.get("ExecStart").split()
+        if job.is_script or inherits_path or _SETS_PATH.search(sources.code + self.host.read("/etc/environment")):
+            return ""
+        # The default of cronie differs between its versions.
+        if "PATH" not in job.variables and not self.host.is_debian:
+            return ""
+        directories = job.variables["PATH"].split(":") if "PATH" in job.variables else SYSTEM_DIRECTORIES
+        # Any other word of a script can be a function, or a fallback that never runs.
+        in_scripts = [one for line in sources.code.splitlines() for one in list_programs(line) if one.name in CLIENTS]
+        for name, _is_interpreted in (*list_programs(job.command), *in_scripts):
+            path = "" if "/" in name else self.host.find_program(name)
+            if path and not any(self.host.stat(f"{directory}/{name}") for directory in directories):
+                return f"it calls {name}, but cron's PATH lacks {os.path.dirname(path)}"
+        return ""
 
     def _check_runs(self, job: CronJob, pause: float) -> tuple[str, str]:
         """Return the evidence, and a cause if the journal proves that cron has skipped the job."""

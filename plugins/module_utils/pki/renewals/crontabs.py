@@ -79,19 +79,15 @@ def _read_table(host: Host, path: str, owner: str) -> Iterator[CronJob]:
         job.is_logged = not entry["quiet"]
         job.ignored_because = file_cause
         # Debian's cron rejects the whole file, and cronie only the unfinished line.
-        required_text = text if _is_debian(host) else line
+        required_text = text if host.is_debian else line
         if not required_text.endswith("\n"):
             job.ignored_because = "the file does not end with a newline"
         yield job
 
 
-def _is_debian(host: Host) -> bool:
-    return host.stat("/etc/debian_version") is not None
-
-
 def _check_name(host: Host, path: str) -> str:
     name = os.path.basename(path)
-    if _is_debian(host) and not re.fullmatch(r"[A-Za-z0-9_-]+", name):
+    if host.is_debian and not re.fullmatch(r"[A-Za-z0-9_-]+", name):
         return "the file name has a dot, or another character than letters, digits, _ and -"
     return "the file name has the suffix of a backup" if name.endswith(_RHEL_IGNORED_SUFFIXES) else ""
 

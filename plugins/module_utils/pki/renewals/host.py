@@ -29,6 +29,7 @@ class Host:
         self.run, self.now = run, now
         self.root = os.path.realpath(root) if root else ""
         self.root_uid = os.stat(self.root or "/").st_uid
+        self.is_debian = self.stat("/etc/debian_version") is not None
 
     def resolve(self, path: str) -> str:
         """Return a path without links."""

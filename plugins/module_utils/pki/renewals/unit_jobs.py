@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from ...base.times import format_utc
 from .host import Host
@@ -30,7 +30,7 @@ def find_timers(host: Host, signs: Signs, units: Mapping[str, Unit]) -> Iterator
         if not renewal:
             continue
         renewal.max_pause = compute_timer_pause(host, timer)
-        renewal.problem = _check_timer(host, timer, service)
+        renewal.problem = _check_timer(host, timer, service, renewal.files)
         last_run = timer.get_time("LastTriggerUSec")
         if last_run:
             renewal.evidence = f"last ran at {format_utc(last_run)}"
@@ -44,13 +44,14 @@ def find_agents(host: Host, signs: Signs, units: Mapping[str, Unit]) -> Iterator
     scheduled = {get_service_name(unit) for name, unit in units.items() if name.endswith(".timer")}
     for name, service in units.items():
         is_long_running = name.endswith(".service") and name not in scheduled and service.get("Type") != "oneshot"
-        if not is_long_running or name.startswith(_OWN_PREFIX):
+        is_leftover = service.get("Transient") == "yes" and not service.is_active
+        if not is_long_running or is_leftover or name.startswith(_OWN_PREFIX):
             continue
         # A server that gets a certificate in ExecStartPre does not renew it.
         renewal = signs.recognize(name, AGENT, service.read_sources(host, ("ExecStart",)), (name,))
         if not renewal:
             continue
-        renewal.problem = _check_agent(host, service)
+        renewal.problem = _check_agent(host, service, renewal.files)
         started = service.get_time("ActiveEnterTimestamp")
         if service.is_active:
             renewal.evidence = f"runs since {format_utc(started)}"
@@ -59,7 +60,7 @@ def find_agents(host: Host, signs: Signs, units: Mapping[str, Unit]) -> Iterator
         yield renewal
 
 
-def _check_timer(host: Host, timer: Unit, service: Unit) -> str:
+def _check_timer(host: Host, timer: Unit, service: Unit, files: Sequence[str]) -> str:
     subject = f"The timer {timer.name}"
     if state := timer.check_state():
         return f"{subject} {state}."
@@ -67,6 +68,8 @@ def _check_timer(host: Host, timer: Unit, service: Unit) -> str:
         return f"{subject} cannot start {get_service_name(timer)}: the service is missing, masked or invalid."
     if cause := service.check_program(host):
         return f"{subject} cannot run: {cause}."
+    if cause := service.check_sandbox(host, files):
+        return f"{subject} cannot renew: {cause}."
     if service.get("Result") not in ("success", "exec-condition"):
         return f"{subject} starts {service.name}, and its last run failed with the result {service.get('Result')}."
     if service.get("SubState") == "exited":
@@ -76,10 +79,12 @@ def _check_timer(host: Host, timer: Unit, service: Unit) -> str:
     return ""
 
 
-def _check_agent(host: Host, service: Unit) -> str:
+def _check_agent(host: Host, service: Unit, files: Sequence[str]) -> str:
     subject = f"The agent {service.name}"
     if cause := service.check_program(host):
         return f"{subject} cannot start: {cause}."
+    if cause := service.check_sandbox(host, files):
+        return f"{subject} cannot renew: {cause}."
     awaits_restart = service.get("SubState").startswith("auto-restart")
     is_loop = service.get("Result") == "success" and parse_span(service.get("RestartUSec")) >= _STABLE_SECONDS
     if awaits_restart and is_loop:

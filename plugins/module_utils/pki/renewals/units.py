@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
 from ...base.errors import CaError
@@ -21,12 +21,15 @@ from .sources import Sources, get_home, read_sources
 _PROPERTIES = (
     "Id,LoadState,ActiveState,SubState,UnitFileState,WantedBy,RequiredBy,Type,Result,NRestarts,RestartUSec,User,"
     "WorkingDirectory,Environment,EnvironmentFiles,ExecStartPre,ExecStart,ExecStartPost,ActiveEnterTimestamp,"
-    "InactiveExitTimestamp,Unit,TimersCalendar,TimersMonotonic,RandomizedDelayUSec,AccuracyUSec,LastTriggerUSec"
+    "InactiveExitTimestamp,Unit,TimersCalendar,TimersMonotonic,RandomizedDelayUSec,AccuracyUSec,LastTriggerUSec,"
+    "Transient,ProtectSystem,ReadWritePaths,BindPaths,ConfigurationDirectory,ExecStartPreEx,ExecStartEx,ExecStartPostEx"
 )
 _NAME = re.compile(r"\w[\w:.\\-]*(?:@[\w:.\\@-]+)?\.(?:service|timer)")
 _INSTANCE_TRACES = ("/etc/systemd/system/*@*", "/etc/systemd/system/*.wants/*@*", "/var/lib/systemd/timers/stamp-*@*")
 """systemd does not list a stopped instance of a template, but these files name it."""
 _NOT_INSTALLED = 127
+_READ_ONLY = {"yes": ("/usr/",), "full": ("/usr/", "/etc/"), "strict": ("/usr/", "/etc/", "/opt/", "/srv/")}
+"""The directories for certificates that each value of ProtectSystem= protects."""
 
 
 class Unit:
@@ -73,6 +76,19 @@ class Unit:
         # Without the quotes, a later word of the line can be a mere argument.
         programs = [program for command in self.list_commands("ExecStart") for program in list_programs(command)[:1]]
         return check_programs(host, programs, self._read_environment(host).get("PATH", ""))
+
+    def check_sandbox(self, host: Host, files: Sequence[str]) -> str:
+        """Return why the service can write none of these files, or "". It may only read some of them."""
+        commands = "".join(self.get(f"ExecStart{kind}Ex") for kind in ("Pre", "", "Post"))
+        if not files or "privileged" in commands:
+            return ""
+        writable = re.findall(r"/[^\s:]*", f"{self.get('ReadWritePaths')} {self.get('BindPaths')}")
+        writable += [f"/etc/{name}" for name in self.get("ConfigurationDirectory").split()]
+        level = self.get("ProtectSystem")
+        for file in files:
+            if not file.startswith(_READ_ONLY.get(level, ())) or file.startswith(tuple(map(host.resolve, writable))):
+                return ""
+        return f"ProtectSystem={level} makes {files[0]} read-only for {self.name}, and ReadWritePaths= lacks it"
 
     def _read_environment(self, host: Host) -> dict[str, str]:
         variables = {"HOME": get_home(host, self.get("User") or "root")}
