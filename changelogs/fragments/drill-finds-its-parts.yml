@@ -13,6 +13,7 @@ bugfixes:
     or the primary log backend has received the line despite the fault. Such drills passed.
   - dr_drill - a part that a real alert keeps from running gets a finding, and its earlier pass no longer counts for the quarter.
   - dr_drill - the time of the logs part begins with the test line, so a slow controller or host no longer misses the objective.
+  - dr_drill - an earlier page in a webhook no longer blocks the monitoring part.
   - dr_drill - a relative path, such as an output's ``ca_file``, is also found beside the inventory, and a wrong one is reported instead of missing variables.
   - >-
     drill_report - drills without an environment belong to the only named one, so a quarter has one row.
