@@ -17,7 +17,7 @@ from .period import SECOND, Period, Span
 
 MAX_GAPS = 100
 
-_CACHE_KIB = 16 * 1024
+_CACHE_KIB = 4 * 1024
 _JOINED = 5 * SECOND
 """Each input loses its own chunks, so the lines of another input can have arrived in the middle of a gap."""
 _TABLES = ("local", "queued", "absent")
