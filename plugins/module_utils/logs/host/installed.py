@@ -79,8 +79,14 @@ def find_installed(service: Service) -> Optional[Installed]:
     for config in other_config.read(command, root).files:
         if os.path.basename(config) in OUR_FILES:
             with suppress(OSError):
-                return read_installed(config, command[0], root)
+                return read_installed(config, _find_binary(service, config) or command[0], root)
     return None
+
+
+def _find_binary(service: Service, config: str) -> str:
+    """Return the program that the unit starts with a configuration. The process may show a loader in its place."""
+    command = service.read_start_command()
+    return command[0] if command[1:3] == ["-c", config] else ""
 
 
 def read_installed(config: str, binary: str, root: str = "") -> Installed:

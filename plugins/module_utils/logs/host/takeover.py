@@ -44,8 +44,11 @@ class Service(NamedTuple):
     def read_command(self) -> list[str]:
         """Return the command that the service runs, or would run."""
         state = self._show("MainPID", "ExecStart")
-        configured = re.search(r"argv\[\]=(.*?) ;", state.get("ExecStart", ""))
-        return self._read_command(state.get("MainPID", "0")) or (configured[1].split() if configured else [])
+        return self._read_command(state.get("MainPID", "0")) or _parse_exec_start(state)
+
+    def read_start_command(self) -> list[str]:
+        """Return the command in the unit. If it is a wrapper script, the process has another command."""
+        return _parse_exec_start(self._show("ExecStart"))
 
     def is_running(self) -> bool:
         """Return whether the service runs now."""
@@ -153,3 +156,8 @@ class Service(NamedTuple):
         """Return the unit's properties, or {} on a host without systemd."""
         code, output = self.run(["systemctl", "show", f"--property={','.join(properties)}", UNIT], {})
         return dict(line.split("=", 1) for line in output.splitlines() if "=" in line and code == 0)
+
+
+def _parse_exec_start(state: dict[str, str]) -> list[str]:
+    configured = re.search(r"argv\[\]=(.*?) ;", state.get("ExecStart", ""))
+    return configured[1].split() if configured else []
