@@ -89,8 +89,12 @@ class ActionModule(Action):
         is_first = step in ("all", STEPS[0])
         proof = HostProof() if is_first else HostProof(**previous["proof"])
         stage = self._variables.get("__log_proof_stage", "first")
-        # The operator has agreed to refill that period.
-        end = to_plain(self._variables[_DECISION])["ends"][self._name] if stage != "first" else None
+        if stage == "first":
+            # The report shows one period, although the hosts log their markers at different times.
+            end = self._variables[START]["time"]
+        else:
+            # The operator has agreed to refill that period.
+            end = to_plain(self._variables[_DECISION])["ends"][self._name]
         hosts, wait = self._open_hosts(), self._reader.get("log_pipeline_wait")
         access = Access(self._read, partial(operator_path, self._variables), from_controller=hosts.searches_here)
         start = self._read_start()

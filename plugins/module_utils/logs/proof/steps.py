@@ -51,7 +51,7 @@ class Request:
 
     Attributes:
         read_searches: returns the searches, and by output the reason why there is none. Raises LogsError.
-        start, end: the Unix times of the period, or None. By default, it ends when the marker is logged.
+        start, end: the Unix times of the period, or None. It ends at the latest when the marker is logged.
         retentions: by backend, the seconds for which it keeps lines.
         refills: whether the comparison sends the missing lines.
         run: an ID for the temporary files of this account.
@@ -104,7 +104,8 @@ class Prover:
         logged_at = proof.logged.get("time") or time.time()
         if request.start is not None:
             # A backend that returns the marker also shows the lines that it has accepted before.
-            start, end = int(request.start), int(request.end or logged_at)
+            end = int(min(request.end or logged_at, logged_at))
+            start = int(request.start)
             proof.period = [start * SECOND, max(start + 1, end) * SECOND]
         answer = self._hosts.ask_pipeline("count", {**self._identify(), "logged_at": logged_at}, {})
         proof.pipeline, proof.local = answer["pipeline"], answer.get("local", {})
