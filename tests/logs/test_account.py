@@ -21,7 +21,7 @@ from lab.fluent_bit import WHERE_FROM, fluent_bit_binary
 from lab.processes import wait_for
 from lab.terminal import Terminal
 from logs.account import faults, judge
-from logs.account.estate import BACKENDS, HOSTS, LOCAL_FILE_BYTES, STORAGE, Estate
+from logs.account.estate import BACKENDS, HOSTS, LOCAL_FILE_BYTES, SMALL_QUEUE_BYTES, STORAGE, Estate
 
 SEED = int(os.environ.get("LAB_SEED", "136"))
 MAX_OUTPUT_LINES = 40
@@ -85,6 +85,12 @@ def test_the_proof_of_healthy_hosts_is_short(estate):
     finished = estate.prove()
     print(finished.output)  # noqa: T201
     assert finished.rc == 0
+    assert "A new line of each host has arrived." in finished.output
+    assert len(finished.output.splitlines()) <= MAX_OUTPUT_LINES
+
+
+def test_the_brief_output_of_a_deployment_is_short(estate):
+    finished = estate.playbook("deploy_log_pipeline", ANSIBLE_STDOUT_CALLBACK="custodes.security_dr.brief").run()
     assert "A new line of each host has arrived." in finished.output
     assert len(finished.output.splitlines()) <= MAX_OUTPUT_LINES
 
@@ -209,6 +215,8 @@ def test_a_host_that_is_down_does_not_stop_the_collection(estate):
 def test_the_timer_deletes_the_oldest_archives_above_the_limit(estate):
     host = HOSTS[0]
     local = estate.directory / host / "local"
+    # The limit grows with the largest queue.
+    deploy(estate, "--limit", host, fluent_bit_queue_max_bytes=SMALL_QUEUE_BYTES)
     estate.hosts.run(host, "systemctl", "stop", "custodes-dead-letters.timer")
     faults.fill_local_copy(estate, host, ARCHIVE_LIMIT)
     before = sorted(local.glob("*.gz"), key=lambda file: file.stat().st_mtime_ns)

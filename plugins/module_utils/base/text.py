@@ -43,6 +43,11 @@ def escape_message(value: object) -> str:
     return "\n".join("\t".join(map(escape_line, line.split("\t"))) for line in lines)
 
 
+def count(number: int, noun: str) -> str:
+    """Return a number with its noun."""
+    return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
 def shorten_output(output: str, max_length: int = 1000) -> str:
     """Return the output of a program as one line. A long output loses its middle: the reason comes first or last."""
     text = " ".join(output.split())

@@ -109,3 +109,9 @@ def test_a_proxy_is_found_in_the_environment(tmp_path, environment, expected):
     service = install_outputs(tmp_path, "yaml", LOKI)
     (tmp_path / "custodes.env").write_text(f"TOKEN=x\n{environment}\n")
     assert find_installed(service).uses_proxy() is expected
+
+
+def test_the_program_is_that_of_the_unit_although_a_wrapper_runs_another(tmp_path):
+    install_outputs(tmp_path, "yaml", LOKI)
+    state = f"MainPID=7\nExecStart={{ argv[]=/opt/wrapper -c /{FILE_NAMES['yaml']} ; ignore_errors=no }}"
+    assert find_installed(Service(lambda *_call: (0, state), str(tmp_path))).binary == "/opt/wrapper"

@@ -166,7 +166,7 @@ class Sender(NamedTuple):
         storage_errors = [message for message in messages if message.startswith(("[storage", "[input", "[cio"))]
         if storage_errors or not is_finished:
             raise LogsError(
-                f"Cannot replay: {self.binary} did not finish. The remaining dead letters were kept. Its last "
+                f"Cannot send the lines: {self.binary} did not finish. The remaining lines were kept. Its last "
                 f"message: {(storage_errors or messages or [text.strip() or 'none'])[-1]:.600}"
             )
         return messages

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ...base.text import count
 from ...base.times import format_utc
 from ...report.charts import duration
 from ...report.commands import format_playbooks
@@ -77,10 +78,15 @@ def _judge(proofs: Proofs, run: Run) -> Verdict:
     missing = sum(sum(proof.missing.values()) for proof in everyone)
     if failed or missing:
         parts = [f"The proof has failed on {failed} of {len(proofs)} hosts."] if failed else []
-        return Verdict(" ".join([*parts, *([f"{missing} lines are missing."] if missing else [])]), Level.BAD)
+        return Verdict(
+            " ".join(
+                [*parts, *([f"{count(missing, 'line')} {'is' if missing == 1 else 'are'} missing."] if missing else [])]
+            ),
+            Level.BAD,
+        )
     accounts = [account for proof in everyone for account in proof.accounts.values()]
     waiting = sum(account["waiting"] for account in accounts) or sum(proof.waiting for proof in everyone)
-    doubts = [f"{waiting} lines still wait"] if waiting else []
+    doubts = [f"{count(waiting, 'line')} still {_wait(waiting)}"] if waiting else []
     if unproven := sorted({name for proof in everyone for name in (*proof.unsearched, *proof.unchecked)}):
         doubts.append(f"{' and '.join(unproven)} cannot be {'checked' if run.since else 'proven'}")
     if any(row["problem"] for proof in everyone for row in proof.inputs):
@@ -99,6 +105,10 @@ def _judge(proofs: Proofs, run: Run) -> Verdict:
     if doubts:
         return Verdict(f"{claim}, but {', and '.join(doubts)}.", Level.DOUBTFUL)
     return Verdict(f"{claim}.", Level.NEUTRAL if run.is_check_mode else Level.GOOD)
+
+
+def _wait(lines: int) -> str:
+    return "waits" if lines == 1 else "wait"
 
 
 def _iter_limits(proofs: Proofs) -> Iterator[str]:
@@ -125,14 +135,14 @@ def _iter_host_rows(proofs: Proofs) -> Iterator[Sequence[Cell]]:
 
 def _describe_unsearched(alias: str, proof: HostProof) -> str:
     accepted = proof.outputs.get(alias, {}).get("accepted")
-    return f"{alias} not proven" + ("" if accepted is None else f", has accepted {accepted} lines")
+    return f"{alias} not proven" + ("" if accepted is None else f", has accepted {count(accepted, 'line')}")
 
 
 def _describe_backlog(proof: HostProof) -> str:
     if not proof.waiting:
         return ""
     slow = [alias for alias, output in proof.outputs.items() if output["may_wait"]]
-    return f"{proof.waiting} lines wait" + (f" for {' or '.join(slow)}" if slow else "")
+    return f"{count(proof.waiting, 'line')} {_wait(proof.waiting)}" + (f" for {' or '.join(slow)}" if slow else "")
 
 
 def _describe_input(row: Json, now: float | None) -> str:
@@ -149,7 +159,7 @@ def _iter_account_rows(proofs: Proofs) -> Iterator[Sequence[Cell]]:
             counts = "{lines} lines: {arrived} arrived, {waiting} wait, {missing} missing".format(**account)
             yield name, alias, counts, _describe_expiry(account)
             for first, last, lines in account["gaps"][:_MAX_SHOWN_GAPS]:
-                yield name, alias, f"gap from {format_moment(first)} to {format_moment(last)}: {lines} lines"
+                yield name, alias, f"gap from {format_moment(first)} to {format_moment(last)}: {count(lines, 'line')}"
             if (rest := account["gap_count"] - _MAX_SHOWN_GAPS) > 0:
                 yield name, alias, f"{rest} later gaps"
         local = f"{proof.local['lines']} lines, " if "lines" in proof.local else ""

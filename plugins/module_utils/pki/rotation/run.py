@@ -105,11 +105,6 @@ class Run:
         return any(changes)
 
 
-def count(number: int, noun: str) -> str:
-    """Return a number with its noun."""
-    return f"{number} {noun}{'' if number == 1 else 's'}"
-
-
 def join_names(names: Sequence[str], limit: int = 4) -> str:
     """Return the first names, and the number of the others."""
     more = f" and {len(names) - limit} more" if len(names) > limit else ""

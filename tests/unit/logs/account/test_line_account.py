@@ -63,6 +63,12 @@ def test_each_line_has_arrived_waits_or_is_missing(host, can_count):
     assert account["gaps"] == [[lines[100][0], lines[129][0], 30], [lines[400][0], lines[400][0], 1]]
 
 
+def test_a_waiting_line_is_recognized_although_json_has_changed_its_invalid_byte(host):
+    host.write([(START, {"log": "caf\ue0e9"})])
+    host.enqueue([(START, {"log": "caf\ufffd"})])
+    assert get_counts(host.account(MemoryBackend())) == (1, 0, 1, 0)
+
+
 def test_a_line_that_waits_only_for_the_other_backend_is_missing(host):
     lines = make_lines(10)
     host.write(lines)

@@ -93,6 +93,14 @@ def test_a_healthy_pipeline_has_a_good_headline(hosts, run):
     assert hosts.show(run).headline.level is Level.GOOD
 
 
+def test_the_period_ends_at_the_start_of_the_run_and_not_at_the_marker(hosts):
+    end = int(NOW) - 30
+    request = Request(None, 0, START // SECOND, end, {}, refills=False, run="run")
+    proof = HostProof(logged=hosts.logged)
+    Prover(proof, request, hosts).run("count")
+    assert proof.period[1] == end * SECOND
+
+
 def test_the_plain_proof_reads_no_lines(hosts):
     assert not hosts.prove().accounts
     assert hosts.calls == ["mark", "count"]
