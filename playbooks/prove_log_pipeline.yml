@@ -46,8 +46,9 @@
       when: __log_pipeline_tasks in ['prove_logs_directly', 'prove_logs_through_host']
 
 - name: Refill the backends that lack lines
+  # A syntax check has no hostvars.
   hosts: >-
-    {{ (groups['all'] | map('extract', hostvars) | selectattr('__log_proof_verdict.needs_refill', 'defined')
+    {{ (hostvars is defined and groups['all'] | map('extract', hostvars) | selectattr('__log_proof_verdict.needs_refill', 'defined')
     | map(attribute='inventory_hostname') | list) or '!all' }}
   strategy: ansible.builtin.linear
   become: true

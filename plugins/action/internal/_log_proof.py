@@ -122,7 +122,8 @@ class ActionModule(Action):
 
     def _describe_run(self, *, can_refill: bool) -> report.Run:
         since = to_text(self._reader.get("log_pipeline_since"))
-        return report.Run(list_inventories(self._variables), since, self._task.check_mode, can_refill)
+        limit = str(self._variables.get("ansible_limit") or "")
+        return report.Run(list_inventories(self._variables), since, self._task.check_mode, can_refill, limit)
 
     def _is_first_host(self) -> bool:
         return bool(self._name == self._variables["ansible_play_hosts"][0])
@@ -156,7 +157,9 @@ class ActionModule(Action):
                 run = self._describe_run(can_refill=False)
                 command = run.format_proof(log_pipeline_since=run.since, log_pipeline_refill="true")
                 raise LogsError(f"Lines are missing, and none was sent. To send {lines}, run: {command}")
-        return {"ends": {host: proof.period[1] // SECOND for host, proof in proofs.items()}}
+        return {
+            "ends": {host: proof.period[1] // SECOND - max(0, proof.clock_offset) for host, proof in proofs.items()}
+        }
 
     def _show_refills(self) -> Json:
         for sentence in report.describe_refills(self._collect_proofs()):

@@ -105,7 +105,7 @@ def _decode_scalar(kind: int, content: bytes) -> Any:
 def encode(value: Any) -> bytes:
     """Return a JSON value, or an extension of eight bytes. Raises RecursionError."""
     if isinstance(value, str):
-        text = value.encode(errors="surrogatepass")
+        text = _encode_text(value)
         return _format_head(len(text), 0xA0, 32, 0xDB) + text
     if isinstance(value, dict):
         pairs = (encode(key) + encode(item) for key, item in value.items())
@@ -119,6 +119,14 @@ def encode(value: Any) -> bytes:
     if isinstance(value, int) and -(2**63) <= value < 2**64:
         return struct.pack(">BQ", 0xCF, value) if value >= 0 else struct.pack(">Bq", 0xD3, value)
     return struct.pack(">Bd", 0xCB, value)
+
+
+def _encode_text(text: str) -> bytes:
+    """A lone surrogate stands for an invalid byte, if it is in the range for those."""
+    try:
+        return text.encode(errors="surrogateescape")
+    except UnicodeEncodeError:
+        return text.encode(errors="surrogatepass")
 
 
 def _format_head(count: int, short_kind: int, short_limit: int, long_kind: int) -> bytes:

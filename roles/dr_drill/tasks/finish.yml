@@ -42,7 +42,8 @@
   ansible.builtin.include_tasks: hook.yml
   vars:
     __dr_drill_hook: "{{ dr_drill_hooks.end | default({}) }}"
-    __dr_drill_text: "{{ dr_drill_mode }} of {{ __dr_drill_checked.environment }} {{ __dr_drill_record.record.outcome }}, {{ __dr_drill_record.record.verdict }}"
+    __dr_drill_text: >-
+      {{ dr_drill_mode }} of {{ __dr_drill_checked.environment }} {{ __dr_drill_record.record.outcome }}, {{ __dr_drill_record.record.verdict }}
   when: [__dr_drill_hook | length > 0, dr_drill_mode == 'drill', not ansible_check_mode]
 
 - name: Decide the outcome of the playbook

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import closing
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Optional
 
 from ...base.disk.files import check_unused, new_file
 from ...base.errors import LogsError
@@ -25,7 +25,9 @@ from .period import SECOND
 _MAX_LINE_BYTES = 4 * 2**20
 """Fluent Bit truncates a record long before that."""
 
-_Row = tuple[int, str, int, bytes]
+_MILLISECOND = SECOND // 1000
+
+_Row = tuple[int, str, Optional[int], bytes]
 
 
 def merge(exports: Mapping[str, Path], dest: Path, database: Path) -> dict[str, dict[str, Any]]:
@@ -82,4 +84,7 @@ def _convert(host: str, raw: bytes) -> _Row:
     record.pop("loki_hour", None)
     entry = {"time": stamp, "host": host, "input": line.tag.decode(errors="replace"), "record": record}
     text = json.dumps(entry, allow_nan=False).replace("\x7f", "\\u007f")
-    return line.time, host, make_key(line.time, record)[1], f"{text}\n".encode()
+    digest = make_key(line.time, record)[1]
+    # Equal lines with a coarse time from their text may all be real. Without a digest, none counts as a repetition.
+    is_coarse = line.time % _MILLISECOND == 0
+    return line.time, host, None if is_coarse else digest, f"{text}\n".encode()

@@ -62,8 +62,8 @@ class HostAccount:
             counts = ledger.count_by_interval(self._period)
         unparsed = [f"{self._unparsed} lines of the local copy are not JSON."] if self._unparsed else []
         return {
+            **self._copy.describe(),
             "counts": sorted(counts.items()),
-            "begins_at": self._copy.begins_at,
             "damaged": [*self._copy.damaged, *unparsed, *(f"{path} is damaged." for path in sorted(backlog.damaged))],
             "senders": senders.describe(),
         }
@@ -84,11 +84,11 @@ class HostAccount:
         """Write the lines of the period as they are in the local copy, but compressed."""
         try:
             with gzip.GzipFile(fileobj=file, mode="wb", compresslevel=1) as archive:
-                lines = self._copy.read(self._period)
+                lines = self._copy.read(self._period, with_strays=True)
                 archive.writelines(map(local_copy.format_line, lines))
         except OSError as error:
             raise LogsError(f"Cannot write the lines to a temporary file: {explain(error)}.") from error
-        return {"begins_at": self._copy.begins_at, "damaged": self._copy.damaged}
+        return self._copy.describe()
 
     def _compare(self, alias: str, search: Json, directory: Directory, ledger: Ledger) -> Json:
         spans = [(start, end) for start, end in search["spans"]]
@@ -104,7 +104,9 @@ class HostAccount:
 
     def _refill(self, alias: str, directory: Directory, ledger: Ledger) -> Refill:
         lines = (
-            (line.time, record) for line, record in self._read() if ledger.take_missing(make_key(line.time, record))
+            (line.time, line.parse(restores_bytes=True))
+            for line, record in self._read()
+            if ledger.take_missing(make_key(line.time, record))
         )
         installed = self._installed
         try:

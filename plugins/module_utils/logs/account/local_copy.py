@@ -8,6 +8,7 @@ from __future__ import annotations
 import gzip
 import os
 import re
+import time
 import zlib
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
@@ -27,6 +28,10 @@ _START = re.compile(rb"([^\s:]+): \[([0-8]?\d{1,9})\.(\d{9}), (?=\{)")
 _END = b"]\n"
 _CLOCK_TOLERANCE = 3600
 """A sender's clock can be ahead, so a file can have lines from after its last change."""
+_DISORDER = 60 * SECOND
+"""The lines of different inputs and senders are out of order by less than this."""
+_ORIGINAL_BYTES = {0xE000 + byte: 0xDC00 + byte for byte in range(0x80, 0x100)}
+"""Fluent Bit writes an invalid byte as a character of the private use area. Python has it as a lone surrogate."""
 
 
 class Line(NamedTuple):
@@ -36,9 +41,11 @@ class Line(NamedTuple):
     time: int
     text: bytes
 
-    def parse(self) -> dict[str, Any]:
-        """Return the record. Raises ValueError."""
+    def parse(self, *, restores_bytes: bool = False) -> dict[str, Any]:
+        """Return the record. With its invalid bytes, a backend recognizes it if it arrives twice. Raises ValueError."""
         text = self.text.decode(errors="replace")
+        if restores_bytes:
+            text = text.translate(_ORIGINAL_BYTES)
         found = read_object_at(text, 0)
         if found is None or found[1] != len(text):
             raise ValueError("The line is not one JSON object.")
@@ -71,14 +78,35 @@ class LocalCopy:
     Attributes:
         begins_at: the time of the first line that is left, or None if there is none.
         damaged: a sentence for each file that could not be read whole.
+        strays: the number of lines that were written in the period, and have a time before it or in the future.
+            A parser or a sender has set that time.
     """
 
     path: str
     begins_at: Optional[int] = None
     damaged: list[str] = field(default_factory=list)
+    strays: int = 0
 
-    def read(self, period: Period) -> Iterator[Line]:
+    def describe(self) -> dict[str, Any]:
+        """Return the attributes that `read` has set."""
+        return {"begins_at": self.begins_at, "damaged": self.damaged, "strays": self.strays}
+
+    def read(self, period: Period, *, with_strays: bool = False) -> Iterator[Line]:
         """Yield the lines of a period, in the order in which they were written. Raises LogsError."""
+        self.strays = 0
+        has_begun = False
+        for line in self._read_recent(period):
+            if period.start <= line.time < period.end:
+                has_begun = True
+                yield line
+                continue
+            is_early = has_begun and line.time < period.start - _DISORDER
+            if is_early or line.time > time.time_ns() + _DISORDER:
+                self.strays += 1
+                if with_strays:
+                    yield line
+
+    def _read_recent(self, period: Period) -> Iterator[Line]:
         self.begins_at, self.damaged = None, []
         with ExitStack() as stack:
             for name, file in self._open_all(stack):
@@ -88,8 +116,7 @@ class LocalCopy:
                         self.begins_at = line.time
                     if is_older:
                         break
-                    if period.start <= line.time < period.end:
-                        yield line
+                    yield line
 
     def _open_all(self, stack: ExitStack) -> list[tuple[str, IO[bytes]]]:
         """Return the files, oldest first. They are opened together, so that a rotation takes none away."""

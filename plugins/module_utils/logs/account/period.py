@@ -10,6 +10,8 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 SECOND = 10**9
+CLOCK_TOLERANCE = 5
+"""Seconds by which the clocks of a host and of the controller may differ without a correction."""
 
 _MINUTE = 60 * SECOND
 _MAX_INTERVALS = 2000

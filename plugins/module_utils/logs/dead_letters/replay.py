@@ -31,6 +31,8 @@ RETRIES, TIMEOUT = 4, 600
 _WORK = "replay-"
 _MESSAGE = re.compile(r"\[ *(?:warn|error)\] *(.*(?:\n[^\[\n].*)?)")
 _BULK_ERROR = re.compile(r'"status":(?!409)\d+,"error":.{1,400}')
+_QUOTED_VALUE = re.compile(r" ?Preview of field's value.*")
+"""After these words, OpenSearch and Elasticsearch quote the line, which may contain a secret."""
 
 Send = Callable[[Sequence[bytes]], tuple[set[int], str]]
 """Sends batches of records. Returns the indexes of the batches that were not accepted, and the reason."""
@@ -161,6 +163,7 @@ class Sender(NamedTuple):
         text = re.sub(r"Basic [A-Za-z0-9+/=]{8,}", "Basic (hidden)", text)
         for secret in filter(None, self.secrets.values()):
             text = text.replace(secret, "(hidden)")
+        text = _QUOTED_VALUE.sub("", text)
         messages = [" ".join(message.split()) for message in (*_MESSAGE.findall(text), *_BULK_ERROR.findall(text))]
         # After such a message, a chunk may be missing from both directories although it was not delivered.
         storage_errors = [message for message in messages if message.startswith(("[storage", "[input", "[cio"))]

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import time
 from collections.abc import Mapping
 from typing import IO, Any, Optional
 
@@ -14,7 +15,7 @@ from ...base.disk.files import explain
 from ...base.errors import LogsError
 from ..account.backlog import Backlog
 from ..account.host import HostAccount
-from ..account.period import Period
+from ..account.period import CLOCK_TOLERANCE, SECOND, Period
 from ..account.search import search_backend
 from ..backends.search import Backend
 from ..host.installed import Installed
@@ -46,7 +47,11 @@ def compare(installed: Optional[Installed], request: Mapping[str, Any]) -> Json:
 
 def export(installed: Optional[Installed], request: Mapping[str, Any]) -> Json:
     """Write the lines of the period to the empty file ``files.result``."""
-    account = _open_account(installed, request)
+    # The controller has ended the period now. This host's clock can be behind or ahead.
+    (start, end), now = request["period"], time.time_ns()
+    if end - now > CLOCK_TOLERANCE * SECOND:
+        start -= end - now
+    account = _open_account(installed, {**request, "period": [start, max(end, now)]})
     with _open_result(request) as file:
         return account.export(file)
 

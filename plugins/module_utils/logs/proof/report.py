@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -29,10 +30,12 @@ class Run(NamedTuple):
     since: str
     is_check_mode: bool
     can_refill: bool
+    limit: str = ""
 
     def format_proof(self, **variables: str) -> str:
         """Return the command that runs the playbook."""
-        return format_playbooks("prove_log_pipeline", inventory=self.inventory, **variables)
+        command = format_playbooks("prove_log_pipeline", inventory=self.inventory, **variables)
+        return f"{command} --limit {shlex.quote(self.limit)}" if self.limit else command
 
 
 def build_report(proofs: Proofs, run: Run) -> Report:
@@ -78,12 +81,9 @@ def _judge(proofs: Proofs, run: Run) -> Verdict:
     missing = sum(sum(proof.missing.values()) for proof in everyone)
     if failed or missing:
         parts = [f"The proof has failed on {failed} of {len(proofs)} hosts."] if failed else []
-        return Verdict(
-            " ".join(
-                [*parts, *([f"{count(missing, 'line')} {'is' if missing == 1 else 'are'} missing."] if missing else [])]
-            ),
-            Level.BAD,
-        )
+        if missing:
+            parts.append(f"{count(missing, 'line')} {'is' if missing == 1 else 'are'} missing.")
+        return Verdict(" ".join(parts), Level.BAD)
     accounts = [account for proof in everyone for account in proof.accounts.values()]
     waiting = sum(account["waiting"] for account in accounts) or sum(proof.waiting for proof in everyone)
     doubts = [f"{count(waiting, 'line')} still {_wait(waiting)}"] if waiting else []
@@ -95,8 +95,10 @@ def _judge(proofs: Proofs, run: Run) -> Verdict:
         doubts.append("an outage would lose lines")
     if any(account["expired"] and not account["knows_retention"] for account in accounts):
         doubts.append("old lines are not checked")
+    if any(proof.local.get("strays") for proof in everyone):
+        doubts.append("lines with times outside of the period are not checked")
     if accounts:
-        claim = "No line is missing" if doubts else "Every line of the local copies has arrived"
+        claim = "No checked line is missing" if doubts else "Every line of the local copies has arrived"
     elif run.is_check_mode or not any(proof.arrivals for proof in everyone):
         claim = "No line was logged" if run.is_check_mode else "No line was searched for"
     else:
@@ -208,6 +210,14 @@ def _iter_host_notices(proof: HostProof) -> Iterator[Notice]:
             fix = Fix("On the host, run:", f"custodes dead-letters --replay {alias}")
             yield Notice(f"{alias} has refused lines, which are kept as dead letters.", fix)
     yield from map(Notice, proof.local.get("damaged", ()))
+    if proof.clock_offset:
+        direction = "ahead of" if proof.clock_offset > 0 else "behind"
+        text = f"The clock is about {duration(abs(proof.clock_offset))} {direction} the controller's."
+        yield Notice(text, Fix("Correct it. The lines have the times of that clock, and so has an account's period."))
+    if strays := proof.local.get("strays"):
+        text = f"The period has got {count(strays, 'line')} with an earlier time, or with a time in the future."
+        advice = "To check the earlier ones, choose a longer period. Check the time zones of the parsers and senders."
+        yield Notice(text, Fix(advice))
     if any(account["expired"] and not account["knows_retention"] for account in proof.accounts.values()):
         advice = "To tell a loss from the retention, set it, as in log_pipeline_retention: {primary: 30d}."
         yield Notice("A backend has no line of any host from the start of the period.", Fix(advice))
@@ -220,7 +230,8 @@ def _iter_steps(proofs: Proofs, run: Run) -> Iterator[Fix]:
         yield Fix("Send the missing lines from the local copies:", command)
     if any(proof.waiting for proof in everyone):
         command = run.format_proof(log_pipeline_since=run.since or "4h")
-        yield Fix("When no line waits any more, account for the time of the outage:", command)
+        action = "run this again" if run.since else "account for the time of the outage"
+        yield Fix(f"When no line waits any more, {action}:", command)
     if any(proof.pipeline.get("has_private_metrics") for proof in everyone):
         advice = "Nobody is told of an outage. Set fluent_bit_metrics_listen, let Prometheus scrape it, and run:"
         yield Fix(advice, format_playbooks("deploy_log_pipeline", "deploy_monitoring", inventory=run.inventory))
@@ -234,8 +245,13 @@ def describe_refills(proofs: Proofs) -> Iterator[str]:
     for name, proof in proofs.items():
         for alias, account in proof.accounts.items():
             if refill := account.get("refill"):
-                accepted = f"{name}: {alias} has accepted {refill['sent']} of {account['missing']} lines."
-                yield f"{accepted} {refill['problem']}".strip()
+                yield f"{name}: {alias} {_describe_refill(refill, account['missing'])} {refill['problem']}".strip()
+
+
+def _describe_refill(refill: Json, missing: int) -> str:
+    if not refill["refused"]:
+        return f"has accepted {refill['sent']} of {missing} lines."
+    return f"has refused the requests with {refill['refused']} of {missing} lines, and may have stored a part of them."
 
 
 def build_collection_report(path: str, period: Sequence[int], results: Mapping[str, Json]) -> Report:

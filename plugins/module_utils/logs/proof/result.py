@@ -19,6 +19,7 @@ class HostProof:
     Attributes:
         problem: why the proof has ended early.
         logged: the result of the module log_marker.
+        clock_offset: the seconds by which the host's clock is ahead, or 0 if that is within the tolerance.
         unsearched: by output, why its backend cannot be searched.
         delays, search_problem: the summary and the error of the search for the marker.
         arrivals: the names of the backends that have returned the marker.
@@ -32,6 +33,7 @@ class HostProof:
 
     problem: str = ""
     logged: Json = field(default_factory=dict)
+    clock_offset: int = 0
     unsearched: dict[str, str] = field(default_factory=dict)
     delays: str = ""
     search_problem: str = ""

@@ -13,7 +13,7 @@ from typing import Any, Optional, Protocol
 
 from ...base.errors import CustodesError, LogsError
 from ...net.addresses import split_host_port
-from ..account.period import SECOND
+from ..account.period import CLOCK_TOLERANCE, SECOND
 from .result import HostProof
 
 Json = dict[str, Any]
@@ -86,7 +86,13 @@ class Prover:
             self._proof.unsearched = dict(self._request.read_searches()[1])
         except LogsError as error:
             raise LogsError(f"Cannot verify log delivery. {error} Nothing was changed.") from error
+        called_at = time.time()
         self._proof.logged = self._hosts.log_marker()
+        returned_at = time.time()
+        logged_at = self._proof.logged.get("time") or returned_at
+        if not called_at - CLOCK_TOLERANCE < logged_at < returned_at + CLOCK_TOLERANCE:
+            # The larger of the two possible offsets, so that the period lacks no line.
+            self._proof.clock_offset = round(max(logged_at - called_at, logged_at - returned_at, key=abs))
 
     def _find(self) -> None:
         proof, searches = self._proof, self._request.read_searches()[0]
@@ -104,8 +110,9 @@ class Prover:
         logged_at = proof.logged.get("time") or time.time()
         if request.start is not None:
             # A backend that returns the marker also shows the lines that it has accepted before.
-            end = int(min(request.end or logged_at, logged_at))
-            start = int(request.start)
+            end = int(min((request.end or logged_at) + max(0, proof.clock_offset), logged_at))
+            # The lines have the times of the host's clock, which may have been right at the start of the period.
+            start = int(request.start) + min(0, proof.clock_offset)
             proof.period = [start * SECOND, max(start + 1, end) * SECOND]
         answer = self._hosts.ask_pipeline("count", {**self._identify(), "logged_at": logged_at}, {})
         proof.pipeline, proof.local = answer["pipeline"], answer.get("local", {})
@@ -161,7 +168,9 @@ class Prover:
         for alias, search in searches.items():
             retention = {name: search[name] for name in ("expired_before", "knows_retention")}
             proof.accounts[alias] = {**accounts[alias], **retention}
-        proof.local = {name: proof.local[name] for name in ("begins_at", "damaged")} | {"lines": _sum(proof.local)}
+        proof.local = {name: proof.local[name] for name in ("begins_at", "damaged", "strays")} | {
+            "lines": _sum(proof.local)
+        }
 
     def _identify(self) -> Json:
         return {"period": self._proof.period, "run": self._request.run}

@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.collection import merge
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.host import HostAccount
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND
-from unit.logs.account.simulated import END, PERIOD, START, Host, format_copy, make_lines
+from unit.logs.account.simulated import DAY, END, PERIOD, START, Host, format_copy, make_lines
 
 
 def export(directory, lines):
@@ -35,7 +35,7 @@ def collect(directory, **exports):
 
 
 def test_the_private_file_has_each_line_of_the_period_once_in_the_order_of_time(tmp_path):
-    first, second, third = make_lines(3)
+    first, second, third = make_lines(3, START + 1)
     web = export(tmp_path / "web", [third, first, third, (END, {"log": "later"})])
     db = export(tmp_path / "db", [second, first])
     results, entries = collect(tmp_path, web=web, db=db)
@@ -43,6 +43,12 @@ def test_the_private_file_has_each_line_of_the_period_once_in_the_order_of_time(
     assert order == [("db", "line 0"), ("web", "line 0"), ("db", "line 1"), ("web", "line 2")]
     assert results == {"web": {"lines": 2, "problem": ""}, "db": {"lines": 2, "problem": ""}}
     assert stat.S_IMODE((tmp_path / "lines.jsonl").stat().st_mode) == 0o600
+
+
+def test_equal_lines_with_a_parsed_time_are_kept_even_if_it_is_outside_of_the_period(tmp_path):
+    parsed, earlier = (START + SECOND, {"log": "same"}), (START - DAY, {"log": "late"})
+    results, _entries = collect(tmp_path, web=export(tmp_path / "web", [earlier, parsed, parsed, earlier]))
+    assert results["web"]["lines"] == 3
 
 
 def test_an_existing_file_is_kept(tmp_path):

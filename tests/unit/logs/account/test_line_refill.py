@@ -13,7 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.dead_let
     BATCHES_PER_RUN,
     Sender,
 )
-from unit.logs.account.simulated import START, Host, MemoryBackend, make_lines
+from unit.logs.account.simulated import START, Host, MemoryBackend, format_copy, make_lines
 
 LINES = make_lines(3 * BATCHES_PER_RUN)
 
@@ -40,6 +40,14 @@ def backend(monkeypatch):
 def small_batches(monkeypatch):
     """Put each line into a batch of its own."""
     monkeypatch.setattr(refill_module, "BATCH_BYTES", 1)
+
+
+def test_an_invalid_byte_is_sent_as_it_was_written(host, monkeypatch):
+    sent = []
+    monkeypatch.setattr(Sender, "send", lambda _sender, batches: (sent.extend(batches) or set(), ""))
+    host.copy.write_bytes(format_copy([(START, {"log": "caf?"})]).replace(b"?", "\ue0e9".encode()))
+    host.account(MemoryBackend(), refills=True)
+    assert b"caf\xe9" in sent[0]
 
 
 def test_only_missing_lines_are_sent_once_with_their_times_and_fields(host, backend):

@@ -114,6 +114,14 @@ def test_two_replays_never_use_the_same_paths(queue: Directory, tmp_path: Path) 
     assert len(set((tmp_path / "paths").read_text().split())) == 2
 
 
+def test_the_reason_does_not_quote_a_refused_line(queue: Directory, tmp_path: Path) -> None:
+    program = tmp_path / "fluent-bit"
+    program.write_text("#!/bin/sh\necho \"[error] failed to parse field [f]. Preview of field's value: 'hunter2'\"\n")
+    program.chmod(0o700)
+    with pytest.raises(LogsError, match=r"parse field \[f\]\.$"):
+        replay.Sender(queue, str(program), {"name": "loki"}, {}).send([record({})])
+
+
 def test_the_service_deletes_the_oldest_files_and_reports_it(queue: Directory, tmp_path: Path) -> None:
     oldest, newer = add(queue, "secondary", 9, "a"), add(queue, "primary", 10, "b")
     add(queue, "primary", 1, "c").rename(f"{queue.path}/my_tag_0_primary_0x7f12.flb")

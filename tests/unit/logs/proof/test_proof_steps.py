@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
@@ -14,12 +15,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.input_rows import Row
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import host as on_host
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import report
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import report, steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof.result import HostProof
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof.steps import STEPS, Prover, Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Level
 from lab.reports import as_text, as_words
-from unit.logs.account.simulated import END, MINUTE, PERIOD, START, Host, MemoryBackend, make_lines
+from unit.logs.account.simulated import END, HOUR, MINUTE, PERIOD, START, Host, MemoryBackend, make_lines
 
 LINES = make_lines(100)
 NOW = END // SECOND
@@ -80,7 +81,8 @@ class SimulatedHosts:
 
 
 @pytest.fixture
-def hosts(tmp_path):
+def hosts(tmp_path, monkeypatch):
+    monkeypatch.setattr(steps, "time", SimpleNamespace(time=lambda: NOW))
     return SimulatedHosts(tmp_path)
 
 
@@ -99,6 +101,29 @@ def test_the_period_ends_at_the_start_of_the_run_and_not_at_the_marker(hosts):
     proof = HostProof(logged=hosts.logged)
     Prover(proof, request, hosts).run("count")
     assert proof.period[1] == end * SECOND
+
+
+@pytest.mark.parametrize(("offset", "direction"), [(-480, "behind"), (480, "ahead")])
+def test_the_period_of_a_host_with_a_wrong_clock_has_its_lines(hosts, offset, direction):
+    hosts.logged["time"] = NOW + offset
+    proof = HostProof()
+    request = Request(lambda: ([], {}), 0, NOW - 120, NOW, {}, refills=False, run="run")
+    for step in ("mark", "count"):
+        Prover(proof, request, hosts).run(step)
+    assert proof.period[0] <= (NOW + offset - 119) * SECOND
+    assert proof.period[1] >= (NOW + offset - 1) * SECOND
+    assert direction in report.build_report({"web": proof}, PLAIN).attention[0].text
+
+
+@pytest.mark.parametrize("stamp", [START - HOUR, START + 9 * HOUR])
+def test_a_line_with_a_time_outside_of_the_period_is_a_doubt(hosts, stamp):
+    hosts.host.write([*LINES, (stamp, {"log": "parsed"})])
+    headline = hosts.show(ACCOUNT).headline
+    assert (headline.level, "outside of the period" in headline.text) == (Level.DOUBTFUL, True)
+
+
+def test_the_next_step_keeps_the_limit():
+    assert PLAIN._replace(limit="web:!db").format_proof().endswith("--limit 'web:!db'")
 
 
 def test_the_plain_proof_reads_no_lines(hosts):
