@@ -52,10 +52,14 @@ def _annotations(part: RunningPart, step: Step) -> Json:
     return {"summary": text, "description": text}
 
 
+def _ask_for_route(part: RunningPart, step: Step, *, check_mode: bool) -> Json:
+    options = {"annotations": _annotations(part, step), "objective": part.settings.objective(part.name)}
+    return part.attempt("_alert_acceptance", check_mode=check_mode, **_test_alert(part, step), **options)
+
+
 def _route_alert(part: RunningPart, step: Step) -> Json:
     """Return the result of _alert_acceptance. Raises DrillError if a route or a silence keeps the alert back."""
-    options = {"annotations": _annotations(part, step), "objective": part.settings.objective(part.name)}
-    result = part.attempt("_alert_acceptance", check_mode=part.progress.dry_run, **_test_alert(part, step), **options)
+    result = _ask_for_route(part, step, check_mode=part.progress.dry_run)
     if result.get("obstacle"):
         raise DrillError(f"DR_DRILL_TEST was not sent: {result['obstacle']} Correct that, or dr_drill_alerting_labels.")
     return result
@@ -99,7 +103,12 @@ def _await_test_alert(part: RunningPart, step: Step, _outcome: Json) -> None:
         f"{part.settings.alerting_objective} s, although Alertmanager accepted it."
     )
     since = part.progress.alert_sent_at
-    result = await_delivery(part, _marker(part, step), since, "DR_DRILL_TEST", failure, _CHECK_ROUTES)
+    try:
+        result = await_delivery(part, _marker(part, step), since, "DR_DRILL_TEST", failure, _CHECK_ROUTES)
+    except DrillError as error:
+        if obstacle := _ask_for_route(part, step, check_mode=True).get("obstacle"):
+            raise DrillError(f"{failure} {obstacle}") from error
+        raise
     part.add_result(step.subject, result)
 
 
@@ -148,7 +157,7 @@ def _await_prometheus_alert(part: RunningPart, step: Step, _outcome: Json) -> No
         raise DrillError(
             f"The primary Prometheus server is unavailable, but after {wait} s no Alertmanager has an alert with the "
             f"labels {labels} that is neither silenced nor inhibited. Run assess_monitoring, which follows this alert "
-            "from the targets of the secondary server to the receiver."
+            "from the targets and the rules of the secondary server to the receiver."
         )
     failure = (
         f"Alertmanager has the alert {name}, but it did not arrive at the {get_receiver(part)['type']} receiver within "

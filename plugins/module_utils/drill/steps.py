@@ -28,7 +28,10 @@ _FAILING_NOTIFICATIONS = (
     "AlertmanagerDeliveryFailing",
     "AlertmanagerFailedToSendAlerts",
     "AlertmanagerClusterFailedToSendAlerts",
+    "PrometheusNotificationsFailing",
     "PrometheusAlertmanagerNotificationFailing",
+    "PrometheusNotConnectedToAlertmanagers",
+    "PrometheusErrorSendingAlertsToAnyAlertmanager",
 )
 """These alerts, ours and those of common rule sets, report the very defect that the alerting part looks for."""
 

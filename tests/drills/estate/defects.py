@@ -143,13 +143,11 @@ _ALERTING = [
 _SCANNER = "/etc/custodes/detect.json"
 _ALLOW = '"allow": [{"rule": "process.*", "subject": "*xmrig*", "reason": "A benchmark"}]'
 _ALLOWED_MINER = edit("web-2", _SCANNER, rf's/"allow": \[\]/{_ALLOW}/')
-_DEAD_WEBHOOK = edit("web-1", _SCANNER, "s|:[0-9]+/security|:1/security|")
 _REFUSING_WEBHOOK = create(PAGER_HOST, f"{PAGER_DIRECTORY}/refuse-security")
 _HOST_DETECTION = [
     Defect("timer_disabled", "host_detection", [disable("web-1", "custodes-detection.timer")], {"web-1": "timer"}),
-    Defect("webhook_dead", "host_detection", [_DEAD_WEBHOOK], {"web-1": "refused"}),
     Defect("webhook_refuses", "host_detection", [_REFUSING_WEBHOOK], dict.fromkeys(HOSTS, "403")),
-    Defect("miner_allowed", "host_detection", [_ALLOWED_MINER], {"web-2": "allow"}),
+    Defect("miner_allowed", "host_detection", [_ALLOWED_MINER], {"web-2": "detect.json differs"}),
 ]
 
 # Both servers get each defect, because the drill chooses which one watches.

@@ -55,10 +55,18 @@ def test_each_alertmanager_has_its_own_verdict(mute, healthy, receiver):
     assert alertmanagers.resolved == [FIRST, SECOND]
 
 
-def test_the_alert_about_a_dead_pager_does_not_skip_the_part():
+def test_a_silence_that_has_kept_the_alert_back_is_named():
+    alertmanagers = Alertmanagers()
+    alertmanagers.mute = {FIRST}
+    alertmanagers._alert_acceptance = lambda **_options: {"obstacle": "The silence s1 suppresses the alert."}
+    assert "The silence s1" in alertmanagers.play()["failure_reason"]
+
+
+@pytest.mark.parametrize("alert", ["AlertmanagerFailedToSendAlerts", "PrometheusNotificationsFailing"])
+def test_the_alert_about_a_dead_pager_does_not_skip_the_part(alert):
     alertmanagers = Alertmanagers()
     alertmanagers.mute = {FIRST, SECOND}
-    alertmanagers.firing = ["AlertmanagerFailedToSendAlerts"]
+    alertmanagers.firing = [alert]
     result = alertmanagers.play()
     assert "skip_reason" not in result
     assert alertmanagers.list_subjects("failed") == [FIRST, SECOND]
