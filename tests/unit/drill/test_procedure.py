@@ -137,7 +137,7 @@ def list_warnings(part):
     ],
 )
 def test_step_fails(name, step, outcome, answer, named):
-    part = running(name, lambda *_call: answer)
+    part = running(name, lambda *_call: answer, alerting_labels={})
     with pytest.raises(DrillError, match=named):
         steps.run(part, step, outcome)
     assert part.progress.done == {}
