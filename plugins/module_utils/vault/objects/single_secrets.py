@@ -81,6 +81,10 @@ def encrypt(plaintext: bytes, password: str) -> bytes:
     return "".join(f"{line}\n" for line in ("$ANSIBLE_VAULT;1.1;AES256", *lines)).encode()
 
 
+class NoMatchError(SecretsError):
+    """Neither the snapshot nor the live cluster has a selected object."""
+
+
 class Sides(NamedTuple):
     """`no_keys` is the reason why the keys of the engines cannot return, or ""."""
 
@@ -195,7 +199,7 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
             plan.compare(), selection, lambda count: job.report(f"Compared {count}.")
         )
     if not any(counts.values()):
-        raise SecretsError(
+        raise NoMatchError(
             f"No object in {facts['name']} or in the live cluster matches the paths. Nothing was changed. Write a path "
             "as for 'vault kv get', without data/, such as secret/app/db. End a directory with a slash. Give several "
             f"paths as a list. {' '.join(plan.notes)}".rstrip()
