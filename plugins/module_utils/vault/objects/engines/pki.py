@@ -10,7 +10,7 @@ import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from ....base.errors import SecretsError
+from ....base.errors import SecretsError, VaultApiError
 from ....report.model import Fix
 from ..secrets_compare import CHANGED, MISSING, NEWER, OLDER, SAME, Difference, Selection
 from ..secrets_objects import ISSUER
@@ -43,7 +43,12 @@ class Issuers:
         mounts.snapshot.issuer_ids.update(self.pairs)
 
     def is_complete(self, old_id: str) -> bool:
-        """Return whether the live mount has this issuer with its key. The key is the last step of a restore."""
+        """Return whether the live mount has this issuer with its key and its chain, the last steps of a restore."""
+        # Vault can refuse the chain of an issuer without a key, so such an issuer is complete without it.
+        return self.is_usable(old_id) and not (self.old[old_id].get("key_id") and self.find_missing_chain(old_id))
+
+    def is_usable(self, old_id: str) -> bool:
+        """Return whether the live mount has this issuer with its name and its key."""
         if old_id not in self.pairs:
             return False
         old, live = self.old[old_id], self.live[self.pairs[old_id]]
@@ -57,9 +62,19 @@ class Issuers:
         taken = {issuer.get("issuer_name") or "" for issuer in self.live.values()}
         return own or choose_name(self.old[old_id].get("issuer_name") or "", taken)
 
-    def list_certificates(self, old_ids: Iterable[str]) -> dict[str, str]:
-        """Return the certificates of these issuers, by their IDs in the snapshot."""
-        return {one: self.old[one]["certificate"] for one in old_ids}
+    def find_missing_chain(self, old_id: str) -> list[str]:
+        """Return the manual_chain that an imported issuer lacks, as live IDs. It is empty until all members exist."""
+        live_id = self.pairs[old_id]
+        chain = self.old[old_id].get("manual_chain") or ()
+        is_waiting = live_id != old_id and not self.live[live_id].get("manual_chain")
+        has_members = all(one in self.pairs for one in chain)
+        return [self.pairs[one] for one in chain] if is_waiting and has_members else []
+
+    def select_revocations(self, old_ids: Iterable[str]) -> revocations.Scope:
+        """Return the scope of the revocations that the CRLs of these issuers list."""
+        old = {one: issuer["certificate"] for one, issuer in self.old.items()}
+        live = [issuer["certificate"] for issuer in self.live.values()]
+        return revocations.Scope(old, list(old_ids), live)
 
     def list_imported(self) -> dict[str, str]:
         """Return the pairs whose live issuer was imported, and signs a CRL."""
@@ -90,7 +105,8 @@ def compare(mounts: Mounts, selection: Selection) -> Iterator[Difference]:
         if one not in used and is_selected(f"key/{one}"):
             yield _compare_key(mounts, one)
     returning = [one for one in selected if not issuers.is_complete(one)]
-    if issuers.old and (returning or is_selected("crl")):
+    is_interrupted = bool(selected) and revocations.is_interrupted(mounts)
+    if issuers.old and (returning or is_interrupted or is_selected("crl")):
         yield _compare_crl(mounts, issuers, returning)
 
 
@@ -102,6 +118,8 @@ def _compare_issuer(mounts: Mounts, issuers: Issuers, old_id: str) -> Difference
         return mounts.report(ISSUER, path, *((CHANGED, "differs in issuer_name") if is_renamed else (SAME, "")))
     has_key = bool(old.get("key_id"))
     subject = f"issuer {name or 'without a name'}, {'with its key' if has_key else 'only a certificate'}"
+    if issuers.is_usable(old_id):
+        return mounts.offer(ISSUER, path, f"{subject}; lacks its manual_chain", is_key=has_key, status=CHANGED)
     detail = f"{subject}; deleted{describe_name(name, issuers.choose_name(old_id))}"
     return mounts.offer(ISSUER, path, detail, is_key=has_key)
 
@@ -116,10 +134,13 @@ def _compare_key(mounts: Mounts, old_id: str) -> Difference:
 
 
 def _compare_crl(mounts: Mounts, issuers: Issuers, returning: list[str]) -> Difference:
-    missing = revocations.find_missing(mounts, issuers.list_certificates([*issuers.pairs, *returning]))
+    missing = revocations.find_missing(mounts, issuers.select_revocations([*issuers.pairs, *returning]))
     if missing or any(_signs_crl(issuers.old[one]) for one in returning):
         detail = f"revoked certificates to list again: {len(missing)}"
         return mounts.offer(CRL, "crl", detail, is_key=False, status=MISSING)
+    if revocations.is_interrupted(mounts):
+        detail = "an interrupted restore has left auto_rebuild on; this turns it off"
+        return mounts.offer(CRL, "crl", detail, is_key=False, status=CHANGED)
     if (lag := revocations.find_lag(mounts, issuers.list_imported())) > 0:
         return mounts.offer(CRL, "crl", f"its number is {lag} too low", is_key=False, status=OLDER)
     return mounts.report(CRL, "crl", SAME)
@@ -136,7 +157,7 @@ def restore(mounts: Mounts, path: str) -> Outcome:
 
 
 def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
-    """The key comes last, so that the issuer signs neither a certificate nor a CRL before its revocations are back."""
+    """The key follows the revocations, so that the issuer signs neither a certificate nor a CRL without them."""
     issuers = Issuers(mounts)
     if issuers.is_complete(old_id):
         return Outcome(UNCHANGED)
@@ -146,17 +167,16 @@ def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
     issuers = Issuers(mounts)
     if not (live_id := issuers.pairs.get(old_id)):
         raise SecretsError("The live mount has accepted its certificate, but does not list it.")
-    revocations.revoke_missing(mounts, issuers.list_certificates([old_id]))
-    _configure_issuer(mounts, issuers, old_id, name)
-    _complete_chains(mounts, issuers, old_id)
+    revocations.revoke_missing(mounts, issuers.select_revocations([old_id]))
+    _configure_issuer(mounts, issuers, old_id, name, issuers.live[live_id].get("manual_chain") or [])
     switch = _settle_default(mounts, old_id, live_id, live_default or "")
-    todo = []
     if old.get("revoked"):
         mounts.write(f"issuer/{live_id}/revoke")
     if old.get("key_id"):
         _import_key(mounts, old["key_id"])
         if not mounts.read_live(f"issuer/{live_id}").get("key_id"):
             raise SecretsError("The live mount has accepted its key, but has not connected it with the certificate.")
+    todo = _complete_chains(mounts, old_id)
     if name != (old.get("issuer_name") or ""):
         todo.append(f"Its name is now {name}.")
     urls = json.dumps([mounts.read_old("config/urls"), [old.get(field) for field in _ISSUER_SETTINGS]])
@@ -165,21 +185,35 @@ def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
     return Outcome(RESTORED, todo=Fix(" ".join([*todo, switch.advice]).strip(), switch.command))
 
 
-def _configure_issuer(mounts: Mounts, issuers: Issuers, old_id: str, name: str) -> None:
+def _configure_issuer(mounts: Mounts, issuers: Issuers, old_id: str, name: str, chain: list[str]) -> None:
     old = issuers.old[old_id]
     settings = {key: old[key] for key in _ISSUER_SETTINGS if old.get(key) is not None}
-    chain = [issuers.pairs.get(one) for one in old.get("manual_chain") or ()]
     # The server refuses an empty name.
     settings |= {"issuer_name": name} if name else {}
-    mounts.write(f"issuer/{issuers.pairs[old_id]}", **settings, manual_chain=chain if all(chain) else [])
+    mounts.write(f"issuer/{issuers.pairs[old_id]}", **settings, manual_chain=chain)
 
 
-def _complete_chains(mounts: Mounts, issuers: Issuers, parent_id: str) -> None:
-    """Give the imported issuers their manual_chain, which has waited for this issuer."""
+def _complete_chains(mounts: Mounts, member_id: str) -> list[str]:
+    """Set each manual_chain that has waited for this issuer, also its own. Return what the operator must still do.
+
+    Since 1.19, Vault signs a trial certificate when a chain changes. So a chain also waits for the key of its issuer.
+    """
+    issuers, todo = Issuers(mounts), []
     for old_id, live_id in issuers.pairs.items():
-        is_waiting = old_id != live_id and not issuers.live[live_id].get("manual_chain")
-        if is_waiting and old_id != parent_id and parent_id in (issuers.old[old_id].get("manual_chain") or ()):
-            _configure_issuer(mounts, issuers, old_id, issuers.choose_name(old_id))
+        chain = issuers.find_missing_chain(old_id)
+        if issuers.pairs[member_id] not in chain or not issuers.is_usable(old_id):
+            continue
+        try:
+            _configure_issuer(mounts, issuers, old_id, issuers.choose_name(old_id), chain)
+        except VaultApiError as error:
+            # The trial also fails for an issuer that has no key or has expired. That must not hold back the roles.
+            if error.status != 400:
+                raise
+            todo.append(
+                f"The server has refused the manual_chain {','.join(chain)} of issuer/{live_id}: "
+                f"{' '.join(error.errors).rstrip('.')}. It builds the chain itself, so check that issuer's ca_chain."
+            )
+    return todo
 
 
 def _settle_default(mounts: Mounts, old_id: str, live_id: str, live_default: str) -> Fix:
@@ -216,13 +250,13 @@ def _import_key(mounts: Mounts, old_id: str) -> bool:
 
 def _restore_crl(mounts: Mounts) -> Outcome:
     issuers = Issuers(mounts)
-    certificates, imported = issuers.list_certificates(issuers.pairs), issuers.list_imported()
-    lacks_revocations = bool(revocations.find_missing(mounts, certificates))
-    if not imported and not lacks_revocations:
+    scope, imported = issuers.select_revocations(issuers.pairs), issuers.list_imported()
+    is_unfinished = bool(revocations.find_missing(mounts, scope)) or revocations.is_interrupted(mounts)
+    if not imported and not is_unfinished:
         if all(map(issuers.is_complete, issuers.old)):
             return Outcome(UNCHANGED)
         return Outcome(NOT_RESTORED, todo=Fix("The revocations of an issuer return only with that issuer."))
-    revocations.revoke_missing(mounts, certificates)
+    revocations.revoke_missing(mounts, scope)
     lag = revocations.raise_numbers(mounts, imported)
     if lag > 0:
         todo = Fix(
