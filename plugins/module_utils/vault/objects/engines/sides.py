@@ -10,7 +10,7 @@ from itertools import count
 from typing import Any, NamedTuple, Optional
 
 from ....base.errors import SecretsError
-from ....base.untrusted import load_json
+from ....base.untrusted import load_object_at
 from ....vault_api.client import VaultClient
 from ..secrets_compare import MISSING, WRITE, Difference
 from ..secrets_objects import Cluster, Collection
@@ -41,10 +41,12 @@ class OpenStorage(Cluster):
     def read_entry(self, mount: Collection, name: str) -> dict[str, Any]:
         """Return a JSON entry of a mount. It may hold a key, and must stay in memory. Raises CustodesError."""
         data = self._root.read(f"sys/raw/{self._find_prefix(mount)}{name}")
-        try:
-            return dict(load_json((data or {})["value"]))
-        except (LookupError, TypeError, ValueError):
-            raise SecretsError(f"The snapshot has no entry {name} of a known format in {mount.path}.") from None
+        text = (data or {}).get("value")
+        # An RSA key is stored as integers with more digits than `load_json` accepts. The client has limited the size.
+        entry = load_object_at(text, 0) if isinstance(text, str) else None
+        if entry is None:
+            raise SecretsError(f"The snapshot has no entry {name} of a known format in {mount.path}.")
+        return entry
 
     def _find_prefix(self, mount: Collection) -> str:
         if not self._is_in_namespace:
