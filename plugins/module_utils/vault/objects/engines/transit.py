@@ -6,21 +6,29 @@
 from __future__ import annotations
 
 import base64
+import hmac
 import json
 import os
+import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
-from ....base.errors import SecretsError
+from ....base.errors import SecretsError, VaultApiError, VaultPermissionError
 from ....base.times import parse_time
 from ....report.model import Fix
-from ..secrets_compare import CHANGED, MISSING, NEWER, SAME, Difference, Selection
+from ..secrets_compare import CHANGED, MISSING, NEWER, SAME, UNREADABLE, Difference, Selection
 from ..secrets_write_back import RESTORED, UNCHANGED, Outcome
 from .sides import Mounts, iter_names
 
 KEY = "transit_key"
 LIMITS = "Key versions from rotations after that moment do not return, so their ciphertexts stay unreadable."
 _COMPARED = ("type", "keys", "exportable", "allow_plaintext_backup", "deletion_allowed", "derived")
+_STRING_TOO_LONG = "JSON string value exceeds allowed length"
+"""The answer of Vault since 1.20.3. Source: sdk/helper/jsonutil/json.go."""
+
+
+class _NotComparableError(SecretsError):
+    """The live cluster does not show whether one of its keys is that of the snapshot."""
 
 
 class _Place(NamedTuple):
@@ -37,20 +45,34 @@ def compare(mounts: Mounts, selection: Selection) -> Iterator[Difference]:
         # OpenBao lists the directory of its wrapping key.
         if name.endswith("/") or not selection.matches(mounts.target.path + path):
             continue
-        old = mounts.read_old(path)
+        yield _compare_key(mounts, name)
+
+
+def _compare_key(mounts: Mounts, name: str) -> Difference:
+    path = f"keys/{name}"
+    old = mounts.read_old(path)
+    try:
         place = _find_place(mounts, name, old)
-        subject = f"transit key with {_describe_versions(old)}"
-        if place.key and place.key["latest_version"] > old["latest_version"]:
-            yield mounts.report(KEY, path, NEWER, f"rotated to version {place.key['latest_version']}")
-        elif place.key:
-            yield mounts.report(KEY, path, SAME)
-        elif place.name == name:
-            yield mounts.offer(KEY, path, f"{subject}; deleted", is_key=True, status=MISSING)
-        else:
-            detail = (
-                f"{subject}; the live key lacks or has disabled some, and stays, so this one returns as {place.name}"
-            )
-            yield mounts.offer(KEY, path, detail, is_key=True, status=CHANGED)
+    except _NotComparableError as error:
+        return mounts.report(KEY, path, UNREADABLE, str(error))
+    if place.key.get("soft_deleted") and not old.get("soft_deleted"):
+        return mounts.report(KEY, path, CHANGED, _describe_soft_deletion(mounts, place.name))
+    if place.key.get("soft_deleted") and old["type"] == "hmac":
+        return mounts.report(KEY, path, UNREADABLE, "soft-deleted on both sides, so no HMAC can compare them")
+    if place.key and place.key["latest_version"] > old["latest_version"]:
+        return mounts.report(KEY, path, NEWER, f"rotated to version {place.key['latest_version']}")
+    if place.key:
+        return mounts.report(KEY, path, SAME)
+    subject = f"transit key with {_describe_versions(old)}"
+    if place.name == name:
+        return mounts.offer(KEY, path, f"{subject}; deleted", is_key=True, status=MISSING)
+    detail = f"{subject}; the live key lacks or has disabled some, and stays, so this one returns as {place.name}"
+    return mounts.offer(KEY, path, detail, is_key=True, status=CHANGED)
+
+
+def _describe_soft_deletion(mounts: Mounts, live_name: str) -> str:
+    command = shlex.join(["bao", "write", "-f", f"{mounts.target.path}keys/{live_name}/soft-delete-restore"])
+    return f"soft-deleted, so the server refuses every use; run `{command}`, and compare again"
 
 
 def restore(mounts: Mounts, path: str) -> Outcome:
@@ -59,33 +81,86 @@ def restore(mounts: Mounts, path: str) -> Outcome:
     old = mounts.read_old(path)
     place = _find_place(mounts, name, old)
     if not place.key:
-        backup = {
-            "policy": mounts.snapshot.read_entry(mounts.source, f"policy/{name}"),
-            "archived_keys": mounts.snapshot.read_entry(mounts.source, f"archive/{name}"),
-        }
-        mounts.write(f"restore/{place.name}", backup=_encode(json.dumps(backup).encode()))
+        _write_backup(mounts, name, place.name)
         after = mounts.read_live(f"keys/{place.name}")
         if differing := [field for field in _COMPARED if after.get(field) != old.get(field)]:
             raise SecretsError(f"It was written as {place.name}, but differs in {', '.join(differing)}.")
-    if _has_private_part(mounts, name, old):
+    is_soft_deleted = old.get("soft_deleted") or place.key.get("soft_deleted")
+    if not is_soft_deleted and _has_private_part(mounts, name, old):
         _prove(mounts, name, place.name, old)
-    todo = Fix()
+    todo = []
     if place.name != name:
-        todo = Fix(
+        todo.append(
             f"It is now {mounts.target.path}keys/{place.name}. Use that name for the old ciphertexts and signatures, "
             "and allow it in the policies."
         )
-    return Outcome(UNCHANGED if place.key else RESTORED, old["latest_version"], todo)
+    if (place.key or old).get("soft_deleted"):
+        todo.append(f"It is {_describe_soft_deletion(mounts, place.name)}")
+    return Outcome(UNCHANGED if place.key else RESTORED, old["latest_version"], Fix(" ".join(todo)))
+
+
+def _write_backup(mounts: Mounts, name: str, live_name: str) -> None:
+    entries = {
+        "policy": mounts.snapshot.read_entry(mounts.source, f"policy/{name}"),
+        "archived_keys": mounts.snapshot.read_entry(mounts.source, f"archive/{name}"),
+    }
+    backup = _encode(json.dumps(entries, separators=(",", ":")).encode())
+    try:
+        mounts.write(f"restore/{live_name}", backup=backup)
+    except VaultApiError as error:
+        if not any(_STRING_TOO_LONG in message for message in error.errors):
+            raise
+        raise SecretsError(
+            f"Cannot write its backup of {len(backup)} bytes to {mounts.target.path}restore/{live_name}: the server "
+            f"answered '{_STRING_TOO_LONG}'. The key was not written. Set max_json_string_value_length above "
+            f"{len(backup)} in the listener of each node, restart the nodes one at a time, and run this again."
+        ) from error
 
 
 def _find_place(mounts: Mounts, name: str, old: Mapping[str, Any]) -> _Place:
-    # The restored node may itself have rotated a key with auto_rotate_period.
-    limit = mounts.snapshot.taken_at + 1 if mounts.snapshot.taken_at else float("inf")
-    wanted = {version for version in _list_versions(old) if version[1] <= limit} or _list_versions(old)
     # Another key of the snapshot needs its own name, and may be from the same second.
     names = (one for one in iter_names(name) if one == name or not mounts.read_old(f"keys/{one}"))
     places = (_Place(one, mounts.read_live(f"keys/{one}")) for one in names)
-    return next(place for place in places if not place.key or wanted <= _list_versions(place.key))
+    return next(place for place in places if not place.key or _has_old_versions(mounts, name, old, place))
+
+
+def _has_old_versions(mounts: Mounts, name: str, old: Mapping[str, Any], place: _Place) -> bool:
+    """Return whether a live key has every usable version of the snapshot's key."""
+    if place.key["type"] != old["type"]:
+        return False
+    # The restored node may itself have rotated a key with auto_rotate_period.
+    limit = mounts.snapshot.taken_at + 1 if mounts.snapshot.taken_at else float("inf")
+    if old["type"] == "hmac":
+        return _accepts_old_hmac(mounts, name, old, place, limit)
+    wanted = {version for version in _list_versions(old) if version[1] <= limit} or _list_versions(old)
+    return wanted <= _list_versions(place.key)
+
+
+def _accepts_old_hmac(mounts: Mounts, name: str, old: Mapping[str, Any], place: _Place, limit: float) -> bool:
+    """The API lists no versions for the type hmac, so the live key must verify an HMAC of the snapshot's key.
+
+    Args:
+        limit: the Unix time after which a version does not count.
+    """
+    versions = mounts.snapshot.read_entry(mounts.source, f"policy/{name}")["keys"]
+    numbers = (int(number) for number, version in versions.items() if version["creation_time"] <= limit)
+    latest = max(numbers, default=old["latest_version"])
+    if place.key["latest_version"] < latest or place.key["min_decryption_version"] > old["min_decryption_version"]:
+        return False
+    if place.key.get("soft_deleted"):
+        # Such a key verifies nothing. A result for it says so, and the next run compares it.
+        return True
+    # The restored node would refuse this for a soft-deleted key.
+    text = os.urandom(16)
+    digest = hmac.digest(base64.b64decode(versions[str(latest)]["key"]), text, "sha256")
+    try:
+        answer = mounts.write(f"verify/{place.name}", input=_encode(text), hmac=f"vault:v{latest}:{_encode(digest)}")
+    except VaultPermissionError as error:
+        raise _NotComparableError(
+            f"Cannot compare this HMAC key: the server denied {mounts.target.path}verify/{place.name}. "
+            "Give the token the capability update on that path, which changes nothing."
+        ) from error
+    return bool(answer.get("valid"))
 
 
 def _list_versions(key: Mapping[str, Any]) -> set[tuple[str, float, str]]:
