@@ -86,10 +86,31 @@ class Search:
             position = self.timeline.index(state)
             if state.stage is Stage.LISTED:
                 self._read_manifests(position)
+            elif self._admit_flagged(position):
+                continue
             elif (loaded := self._load(self.candidates[position], load)) is not None:
                 self._offer_flagged(self.candidates[position].manifest or {})
                 return loaded
         return None
+
+    def _admit_flagged(self, position: int) -> bool:
+        """Let a request for a time use the flagged snapshots that follow a candidate. Return whether there are any.
+
+        A flag keeps a loss of keys out of ``latest``. A time means the state of that time, including the loss. A
+        lower Raft index may also be an old snapshot under a new name, so only a log or a name leads there.
+        """
+        if not self.request.time:
+            return False
+        base = self.candidates[position]
+        index, has_admitted = base.state.raft_index, False
+        for candidate in reversed(self.candidates[:position]):
+            if candidate.state.reason is not Reason.FLAGGED or not (base.manifest and candidate.manifest):
+                continue
+            is_successor = candidate.state.raft_index >= index and is_same_line(base.manifest, candidate.manifest)
+            if is_successor and was_flagged_by_backup(candidate.copy):
+                candidate.state = candidate.state._replace(reason=None, detail="")
+                index, has_admitted = candidate.state.raft_index, True
+        return has_admitted
 
     def _read_manifests(self, position: int) -> None:
         """Thousands of snapshots in a row can be flagged, so go on without another choice for each of them."""
@@ -157,13 +178,13 @@ class Search:
         flagged = [one for one in self.candidates if one.state.reason is Reason.FLAGGED]
         own = [one for one in flagged if one.manifest and is_same_line(chosen, one.manifest)]
         for candidate in own[:_MAX_OFFERED]:
-            if _was_flagged_by_backup(candidate.copy):
+            if was_flagged_by_backup(candidate.copy):
                 detail = candidate.state.detail + _describe_lost_mounts(chosen, candidate.manifest or {})
                 candidate.reject(Reason.FLAGGED, detail, candidate.state.name)
 
 
-def _was_flagged_by_backup(copy: Copy) -> bool:
-    """A reader also flags an old snapshot that has a newer name. That one has no newer write."""
+def was_flagged_by_backup(copy: Copy) -> bool:
+    """Return False if only a reader has flagged it: an old snapshot with a newer name has no newer write."""
     with suppress(FileError), isolate_store(copy.store):
         stored = copy.store.read_manifest(copy.entry.name) or {}
         return bool(stored.get("flagged")) and stored.get("name") == copy.entry.name

@@ -45,6 +45,7 @@ def test_without_a_log_the_header_shows_a_delayed_backup(tmp_path, check):
 
 
 def test_a_time_after_a_flagged_restore_is_refused(cluster):
+    cluster.back_up()
     cluster.index = 101
     name = cluster.back_up(named=False, flagged="its index is lower")
     with pytest.raises(SnapshotError, match=f"flagged snapshot {name}"):
