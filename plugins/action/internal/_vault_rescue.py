@@ -26,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.settings.pars
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.servers import SavedServers, recall_servers
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.path_lists import split_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue import check_destination, rescue
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_program import provide_program
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.rescue_state import (
@@ -97,7 +98,9 @@ class ActionModule(Action):
             program = provide_program(saved, wanted.manifest or {}, settings.stores, work, context.warn)
             return replace(options, vault_binary=program)
 
-        opener = Opener(stack, context, paths, node, login, os.environ, equip, restore_input.ask_seal_secret)
+        # Only the open state shows whether a comma separates two paths or belongs to a name.
+        readings = [*paths, *split_paths(paths)]
+        opener = Opener(stack, context, readings, node, login, os.environ, equip, restore_input.ask_seal_secret)
         source = opener.open(wanted)
         directory = controller_path(variables.get("vault_secrets_directory") or "~/vault-secrets-recovery")
         return rescue(source, paths, dest, Path(directory, RECORD), check_mode=self._task.check_mode)

@@ -16,8 +16,8 @@ from ..base.hiding.redaction import PRIVATE
 from ..vault_api.login.key_shares import parse_key_shares
 from .catalog.request import LATEST, PREVIOUS, Request
 from .catalog.sources import find_source
-from .objects.secrets_compare import Selection
-from .objects.single_secrets import JOB_SPEC, Job, run_comparison, run_restore
+from .objects import last_state
+from .objects.single_secrets import JOB_SPEC, Job, run_restore
 from .proof import escrow
 from .sandbox.node_options import NODE_SPEC
 from .stores import STORES_SPEC, open_store
@@ -69,10 +69,8 @@ DIFF_SPEC: dict[str, dict[str, Any]] = {
 
 def compare_secrets(job: Job, options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the result for COMPARE_SPEC. Raises CustodesError."""
-    selection = Selection(options["paths"], options["since"], only_missing=options["only_missing"])
-    return run_comparison(
-        job, Request.parse(options["snapshot"]), selection, allow_other_cluster=options["allow_other_cluster"]
-    )
+    wish = last_state.Wish(options["paths"], options["since"], options["only_missing"], options["allow_other_cluster"])
+    return last_state.compare(job, Request.parse(options["snapshot"]), wish)
 
 
 def restore_secrets(job: Job, options: Mapping[str, Any], *, check_mode: bool) -> dict[str, Any]:

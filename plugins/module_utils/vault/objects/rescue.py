@@ -18,6 +18,7 @@ from ...base.times import format_now
 from ..catalog import passed_over
 from ..snapshot.chosen import get_moment
 from ..snapshot.manifest import taken_by
+from .path_lists import list_ambiguous, split_paths
 from .rescue_sources import Source
 
 _MAX_NEARBY = 15
@@ -37,8 +38,12 @@ class Finds:
         self.values: dict[str, Any] = {}
         self.deleted: list[str] = []
         self.problems: list[str] = []
-        for pattern in patterns:
+        names = [text for text in list_ambiguous(patterns) if self._has_value(text)]
+        for pattern in split_paths(patterns, names):
             self._add(pattern)
+
+    def _has_value(self, pattern: str) -> bool:
+        return any(found.value is not None for found in self._source.find(pattern))
 
     def _add(self, pattern: str) -> None:
         known_problems, values = len(self.problems), {}
@@ -60,7 +65,7 @@ class Finds:
         nearest = ", ".join(difflib.get_close_matches(pattern, names, _MAX_NEARBY, 0))
         hint = " Write the path as for 'vault kv get', without data/." if "/data/" in pattern else ""
         if "," in pattern:
-            hint += """ Give several paths as a list: -e '{"vault_secrets_paths": ["A", "B"]}'."""
+            hint += " After a comma, write the whole path, with its mount."
         return f"No KV secret matches {pattern}.{hint} Nearby names that the login can see: {nearest or 'none'}."
 
     def _list_nearby(self, pattern: str) -> list[str]:
