@@ -214,6 +214,7 @@ class Search:
         self._job, self._paths, self._has_log = job, paths, bool(newest.stores_with_log)
         self._cluster = None if allow_other_cluster else job.identify()["cluster"]
         self._failures: list[str] = []
+        self._log_times: list[str] = []
         start = Point(newest.request, newest.moment.timestamp(), newest.title)
         others = [point for point in self._list_snapshots() if point.title != start.title]
         # A flagged snapshot can be newer than the state of ``latest``.
@@ -261,6 +262,7 @@ class Search:
             except CustodesError as error:
                 self._failures.append(f"The search did not use the archived log at {format_utc(middle)}. {error}")
                 break
+            self._log_times.append(point.request.text)
             if point.time < last.time:
                 break
             if found.issuperset(paths):
@@ -278,6 +280,8 @@ class Search:
             "value that existed only between two of these. To read another state, set vault_secrets_snapshot to its "
             "name or time."
         )
+        if self._log_times:
+            summary += f" The search also read the archived log at {', '.join(sorted(self._log_times))}."
         return [summary, *self._failures]
 
     def _judge(self, path: str) -> Verdicts:
