@@ -67,7 +67,14 @@ def connect(origin: Origin, namespace: str | None = None) -> secrets_objects.Clu
 def dump(origin: Origin) -> dict[str, Any]:
     """Return every object with its value, except for the secret that the test writes all the time."""
     cluster, result = connect(origin), {}
-    for one in secrets_objects.list_collections(mounts := cluster.read_mounts()):
+    mounts = cluster.read_mounts()
+    roles = [
+        mount.locate(secrets_objects.ROLE, directory)
+        for mount in secrets_objects.list_mounts(mounts)
+        if mount.kind in (secrets_objects.AUTH, "pki")
+        for directory in cluster.read_description(mount).directories
+    ]
+    for one in (*secrets_objects.list_collections(mounts), *roles):
         for name in map(str, secrets_compare.walk([(cluster, one)], secrets_compare.Selection(["*"]), one.path)):
             state = cluster.describe(one, name)
             if state and one.kind == secrets_objects.KV2 and state["state"] == "live":

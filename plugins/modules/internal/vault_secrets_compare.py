@@ -37,12 +37,13 @@ options:
   snapshot:
     description:
       - V(latest), V(previous), a snapshot name, or a time that selects the newest snapshot before it.
+      - With V(latest), the module searches the earlier snapshots for a path that neither side has.
     type: str
     default: latest
   paths:
     description:
       - Objects to compare, such as V(secret/app/db), V(secret/app/), V(sys/policies/acl/app) or V(auth/approle/role/*).
-        C(*) matches any text, also slashes.
+        C(*) matches any text, also slashes. An item can have several paths with commas between them.
     type: list
     elements: str
     required: true
@@ -116,7 +117,7 @@ unrestorable:
   type: int
   sample: 0
 confirmations:
-  description: The confirmation for all objects, and the one that leaves out keys and missing mounts, if it differs.
+  description: The confirmation for all objects, and those for the fewer objects that earlier releases have counted.
   returned: success
   type: list
   elements: str

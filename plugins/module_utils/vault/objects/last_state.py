@@ -169,7 +169,10 @@ def _is_one_name(sides: Sides, text: str) -> bool:
 
 def find_object(sides: Sides, path: str) -> Optional[Difference]:
     """Return the first result for a path that is not a secret which is deleted on both sides. Raises VaultError."""
-    return next((one for one in _compare_path(sides, path) if not _is_deleted_in_both(sides, one)), None)
+    selection = Selection([path])
+    # A comparison also has the configuration and the aliases that an object would need.
+    results = (one for one in _compare_path(sides, path) if not one.is_described or selection.matches(one.path))
+    return next((one for one in results if not _is_deleted_in_both(sides, one)), None)
 
 
 def _is_deleted_in_both(sides: Sides, result: Difference) -> bool:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import islice
@@ -17,7 +17,19 @@ from ...base.errors import SecretsError, VaultApiError, VaultConfigError, VaultP
 from ...base.text import escape_line
 from ...base.times import format_time, normalize_time, parse_time
 from . import secrets_objects
-from .secrets_objects import ISSUER, KV1, KV2, MOUNT, SSH_ROLE, Collection, State, list_collections
+from .description import Description
+from .secrets_objects import (
+    ISSUER,
+    KV1,
+    KV2,
+    MOUNT,
+    SETTINGS,
+    Collection,
+    State,
+    list_collections,
+    list_described,
+    list_mounts,
+)
 
 MISSING, CHANGED, OLDER, NEWER, SAME, UNREADABLE = "missing", "changed", "older", "newer", "same", "unreadable"
 STATUSES = (MISSING, CHANGED, OLDER, NEWER, SAME, UNREADABLE)
@@ -39,6 +51,8 @@ class Side(Protocol):
 
     def read_mounts(self) -> dict[str, State]: ...
 
+    def read_description(self, collection: Collection) -> Description: ...
+
     def list_names(self, collection: Collection, directory: str) -> list[str]: ...
 
     def describe(self, collection: Collection, name: str) -> Optional[State]: ...
@@ -55,7 +69,8 @@ class Difference(NamedTuple):
         seen: `objects.fingerprint` of the live object.
         changed: Unix time of the change in the live cluster, or 0 if Vault does not record it.
         source, target: the collection in the snapshot and in the live cluster.
-        is_added: only a comparison with keys and missing mounts has this result. See `run_restore`.
+        is_added: only a comparison with keys and missing mounts has this result. See confirmation.py.
+        is_described: only a comparison by the descriptions of the mounts has this result.
     """
 
     path: str
@@ -71,6 +86,7 @@ class Difference(NamedTuple):
     source: Optional[Collection] = None
     target: Optional[Collection] = None
     is_added: bool = False
+    is_described: bool = False
 
 
 Pair = tuple[Optional[Collection], Optional[Collection]]
@@ -94,6 +110,10 @@ class Selection:
         self._since, self._only_missing = parse_time(normalize_time(since)), only_missing
         if since and not self._since:
             raise SecretsError(f"'{since}' in since is not a time with a time zone, such as 2026-11-24T14:00:00Z.")
+
+    def extend(self, patterns: Sequence[str]) -> Selection:
+        """Return a selection that also has these patterns, and no filter."""
+        return Selection([*self._patterns, *patterns])
 
     def matches(self, path: str) -> bool:
         """Return whether a pattern matches the path."""
@@ -124,21 +144,58 @@ class Selection:
         return difference.status == UNREADABLE or not (is_old or (self._only_missing and difference.status != MISSING))
 
 
-def compare(old: Side, new: Side, selection: Selection, pairs: Optional[Iterable[Pair]] = None) -> Iterator[Difference]:
+def compare(old: Side, new: Side, selection: Selection) -> Iterator[Difference]:
     """Yield a result for each selected object that exists on either side. Raises VaultError."""
-    old_mounts, new_mounts = old.read_mounts(), new.read_mounts()
-    for path in filter(selection.matches, sorted(old_mounts.keys() | new_mounts.keys())):
-        yield _compare_plain(path, MOUNT, old_mounts.get(path), new_mounts.get(path))
-    if pairs is None:
-        pairs = pair(list_collections(old_mounts), list_collections(new_mounts), selection)
+    yield from compare_mounts(old.read_mounts(), new.read_mounts(), selection)
+    pairs, failures = pair_collections(old, new, selection)
+    yield from failures
+    for one in pairs:
+        yield from compare_pair(old, new, selection, one)
+
+
+def compare_mounts(old: Mapping[str, State], new: Mapping[str, State], selection: Selection) -> Iterator[Difference]:
+    """Yield a result for each selected entry of two results of `read_mounts`."""
+    for path in filter(selection.matches, sorted(old.keys() | new.keys())):
+        yield _compare_plain(path, MOUNT, old.get(path), new.get(path))
+
+
+def compare_pair(old: Side, new: Side, selection: Selection, collections: Pair) -> Iterator[Difference]:
+    """Yield a result for each selected object of a collection. Raises VaultError."""
+    source, target = collections
+    sides = [(side, one) for side, one in ((old, source), (new, target)) if one]
+    # A mount that was moved has two paths.
+    prefix = next((one.path for _side, one in sides if selection.may_contain(one.path)), "")
+    names = _iter_names(sides, selection, prefix)
     with ThreadPoolExecutor(THREADS) as pool:
-        for source, target in pairs:
-            sides = [(side, one) for side, one in ((old, source), (new, target)) if one]
-            # A mount that was moved has two paths.
-            prefix = next((one.path for _side, one in sides if selection.may_contain(one.path)), "")
-            names = walk(sides, selection, prefix) if prefix else iter(())
-            while batch := list(islice(names, _BATCH)):
-                yield from filter(None, pool.map(partial(_compare_object, old, new, source, target), batch))
+        while batch := list(islice(names, _BATCH)):
+            yield from filter(None, pool.map(partial(_compare_object, old, new, source, target), batch))
+
+
+def _iter_names(
+    sides: Sequence[tuple[Side, Collection]], selection: Selection, prefix: str
+) -> Iterator[str | Difference]:
+    if prefix and sides[0][1].kind not in SETTINGS:
+        yield from walk(sides, selection, prefix)
+    elif prefix and selection.matches(prefix):
+        yield ""
+
+
+def pair_collections(old: Side, new: Side, selection: Selection) -> tuple[list[Pair], list[Difference]]:
+    """Return the pairs, and a result for each selected mount that does not describe itself. Raises VaultError."""
+    tables = [old.read_mounts(), new.read_mounts()]
+    # A mount that was moved is selected by either path.
+    selected = {mount.uuid for table in tables for mount in list_mounts(table) if selection.may_contain(mount.path)}
+    old_collections, new_collections = map(list_collections, tables)
+    failures = {}
+    for side, table, collections in ((old, tables[0], old_collections), (new, tables[1], new_collections)):
+        for mount in list_mounts(table):
+            if mount.uuid not in selected or mount.kind == KV1:
+                continue
+            try:
+                collections.extend(list_described(mount, side.read_description(mount)))
+            except ITEM_ERRORS as error:
+                failures[mount.path] = Difference(mount.path, MOUNT, UNREADABLE, f"its settings and roles: {error}")
+    return list(pair(old_collections, new_collections, selection)), list(failures.values())
 
 
 def pair(old: list[Collection], new: list[Collection], selection: Selection) -> Iterator[Pair]:
@@ -146,8 +203,9 @@ def pair(old: list[Collection], new: list[Collection], selection: Selection) -> 
     # If a mount was moved and another one has taken its path, the selection decides which one is meant.
     taken = {one.path for one in new} & {one.path for one in old}
     moved = {one.uuid for one in old if one.path in taken}
-    by_uuid = {(one.kind, one.uuid): one for one in new if one.uuid not in moved or selection.may_contain(one.path)}
-    pairs = {source: by_uuid.get((source.kind, source.uuid)) for source in old}
+    candidates = [one for one in new if one.uuid not in moved or selection.may_contain(one.path)]
+    by_uuid = {(one.kind, one.directory, one.uuid): one for one in candidates}
+    pairs = {source: by_uuid.get((source.kind, source.directory, source.uuid)) for source in old}
     by_path = {(one.kind, one.path, one.type): one for one in new if one not in pairs.values()}
     for source, target in pairs.items():
         yield source, target or by_path.pop((source.kind, source.path, source.type), None)
@@ -194,7 +252,7 @@ def _compare_object(
     )
     if result.action and target is None:
         return result._replace(action="", detail="no mount of this type and KV version has its path; enable one")
-    if source and target and source.path != target.path and result.status != SAME and kind != SSH_ROLE:
+    if source and target and source.path != target.path and result.status != SAME and source.type != "ssh":
         result = result._replace(detail=f"{result.detail}; its mount was moved from {source.path}")
     return (
         result._replace(seen=secrets_objects.fingerprint(kind, after), source=source, target=target)
@@ -259,6 +317,10 @@ class Recording:
     def read_mounts(self) -> dict[str, State]:
         """See `objects.Cluster`."""
         return self._mounts
+
+    def read_description(self, collection: Collection) -> Description:
+        """See `objects.Cluster`."""
+        return self._ask("read_description", collection) or Description({}, {})
 
     def list_names(self, collection: Collection, directory: str) -> list[str]:
         """See `objects.Cluster`."""

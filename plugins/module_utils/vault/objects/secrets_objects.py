@@ -9,30 +9,36 @@ import hashlib
 import hmac
 import json
 import os
+import re
 import threading
 import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
-from ...base.errors import VaultApiError
+from ...base.errors import VaultApiError, VaultConfigError
 from ...base.times import parse_time
 from ...base.untrusted import DataError, check_types
 from ...vault_api.client import VaultClient
 from ...vault_api.fast_reads import FastReader
 from ...vault_api.listing import Entries, list_entries
 from ...vault_api.responses import invalid_response_error
+from . import description
+from .description import Description
 
 KV1, KV2, POLICY, ROLE, PKI_ROLE, ISSUER, MOUNT = "kv1", "kv2", "policy", "role", "pki_role", "issuer", "mount"
-SSH_ROLE = "ssh_role"
-ROLE_DIRECTORIES = {
-    **dict.fromkeys(("approle", "kubernetes", "jwt", "oidc"), "role/"),
-    **dict.fromkeys(("token", "ns_token"), "roles/"),
-    "userpass": "users/",
-}
+SSH_ROLE, AUTH = "ssh_role", "auth"
+SETTING, ROLE_SETTING = "setting", "role_setting"
+SETTINGS = (SETTING, ROLE_SETTING)
+"""A setting is a single object. The second kind names roles, and so returns after them."""
+PLANNED = "planned"
+"""Stands for the UUID of a mount that the restore will enable."""
 
+_BUILT_IN = ("system", "identity", "cubbyhole", "agent_registry")
 _MOUNT_FIELDS = ("type", "description", "config", "options", "local", "seal_wrap")
 _OLD_NAMES = ("policies", "ttl", "max_ttl", "period", "num_uses", "bound_cidrs", "bound_cidr_list")
-"""Deprecated role parameters, which repeat those that start with ``token_``."""
+"""Deprecated role parameters of an auth method, which repeat those that start with ``token_``."""
+_NOT_A_SETTING = re.compile(r"status|verify_connection|(last|next)_vault_rotation")
+"""Fields that show the state of an outside system, or only apply to a write."""
 _METADATA = {"current_version": int, "versions": {str: dict}, "updated_time": str}
 _DIGEST_KEY = os.urandom(32)
 """The digest of a secret must not allow guessing the value, so it can be compared only within this process."""
@@ -47,12 +53,28 @@ class Collection(NamedTuple):
         path: the prefix of the objects' paths, as an operator writes them, such as ``secret/`` or ``auth/jwt/role/``.
         uuid: the ID of the mount, which stays the same if the mount is moved.
         type: the type of the mount.
+        directory: the part of `path` below the mount, such as ``role/``. For a setting, it has no final slash.
     """
 
     kind: str
     path: str
     uuid: str = ""
     type: str = ""
+    directory: str = ""
+
+    @property
+    def mount_path(self) -> str:
+        """The path of the mount."""
+        return self.path.removesuffix(self.directory)
+
+    @property
+    def is_auth(self) -> bool:
+        """Whether the mount is an auth method."""
+        return self.path.startswith("auth/")
+
+    def locate(self, kind: str, directory: str) -> Collection:
+        """Return a collection in the same mount."""
+        return self._replace(kind=kind, path=self.mount_path + directory, directory=directory)
 
     def get_api_path(self, name: str) -> str:
         """Return the path at which the API lists a directory or describes an object."""
@@ -64,22 +86,40 @@ class Collection(NamedTuple):
 POLICIES = Collection(POLICY, "sys/policies/acl/")
 
 
+def describe_mount(key: str, mount: State) -> Collection:
+    """Return a mount from `Cluster.read_mounts`. Its kind is AUTH, KV1, KV2, or else its type."""
+    if key.startswith("sys/auth/"):
+        kind = AUTH
+    elif mount["type"] in ("kv", "generic"):
+        kind = KV2 if (mount["options"] or {}).get("version") == "2" else KV1
+    else:
+        kind = mount["type"]
+    path = key.removeprefix("sys/") if kind == AUTH else key.removeprefix("sys/mounts/")
+    return Collection(kind, f"{path}/", mount["uuid"], mount["type"])
+
+
+def list_mounts(mounts: Mapping[str, State]) -> list[Collection]:
+    """Return the secrets engines and the auth methods in the result of `Cluster.read_mounts`."""
+    found = [describe_mount(key, mount) for key, mount in sorted(mounts.items())]
+    return [mount for mount in found if mount.type.removeprefix("ns_") not in _BUILT_IN]
+
+
 def list_collections(mounts: Mapping[str, State]) -> list[Collection]:
-    """Return the collections in the result of `Cluster.read_mounts`."""
+    """Return the collections that have their own code: policies, KV secrets and issuers."""
     collections = [POLICIES]
-    for key, mount in sorted(mounts.items()):
-        path = key.replace("sys/mounts/", "", 1) if key.startswith("sys/mounts/") else key[len("sys/") :]
-        kinds: dict[str, str] = {}
-        if key.startswith("sys/auth/"):
-            kinds = {ROLE: ROLE_DIRECTORIES[mount["type"]]} if mount["type"] in ROLE_DIRECTORIES else {}
-        elif mount["type"] in ("kv", "generic"):
-            kinds = {KV2 if (mount["options"] or {}).get("version") == "2" else KV1: ""}
-        elif mount["type"] == "pki":
-            kinds = {PKI_ROLE: "roles/", ISSUER: "issuer/"}
-        collections += [
-            Collection(kind, f"{path}/{name}", mount["uuid"], mount["type"]) for kind, name in kinds.items()
-        ]
+    for mount in list_mounts(mounts):
+        if mount.kind in (KV1, KV2):
+            collections.append(mount)
+        elif mount.kind == "pki":
+            collections.append(mount.locate(ISSUER, "issuer/"))
     return collections
+
+
+def list_described(mount: Collection, found: Description) -> list[Collection]:
+    """Return the settings and the directories of a mount."""
+    settings = [mount.locate(ROLE_SETTING if found.names_roles(path) else SETTING, path) for path in found.settings]
+    kinds = {"roles/": {"pki": PKI_ROLE, "ssh": SSH_ROLE}.get(mount.kind, ROLE)}
+    return [*settings, *(mount.locate(kinds.get(path, ROLE), path) for path in found.directories)]
 
 
 class Cluster:
@@ -93,6 +133,7 @@ class Cluster:
 
     def __init__(self, client: VaultClient, rate: float = 0, taken_at: float = 0) -> None:
         self._client, self._local, self._taken_at = client, threading.local(), taken_at
+        self._descriptions: dict[str, Description] = {}
         self._interval, self._next, self._lock = 1 / rate if rate else 0, 0.0, threading.Lock()
 
     def _get_client(self) -> VaultClient:
@@ -137,6 +178,20 @@ class Cluster:
             for path, mount in (self.read(table, schema={str: {"type": str, "options": dict}}) or {}).items()
         }
 
+    def read_description(self, collection: Collection) -> Description:
+        """Return the description of a collection's mount. Any token may read it."""
+        path = collection.mount_path
+        if path not in self._descriptions:
+            openapi = self._get_client().request("GET", path, params="help=1").get("openapi")
+            try:
+                check_types(openapi, description.SCHEMA)
+            except DataError as error:
+                raise invalid_response_error("GET", path, self._client.connection.url, error) from error
+            if not openapi:
+                raise VaultConfigError(f"{path} returns no description of its API, so its objects are unknown.")
+            self._descriptions[path] = description.parse(openapi, collection.type.replace("generic", "kv"))
+        return self._descriptions[path]
+
     def list_names(self, collection: Collection, directory: str) -> list[str]:
         """Return the entries of a directory. The name of a subdirectory ends with a slash."""
         names = self.list_keys(collection.get_api_path(directory))
@@ -174,10 +229,11 @@ def describe(kind: str, data: Mapping[str, Any], now: float = 0) -> State:
     if kind == POLICY:
         # OpenBao has further settings, such as an expiration.
         return {name: value for name, value in data.items() if value and name not in ("name", "version", "modified")}
+    repeated = _OLD_NAMES if "token_type" in data else ()
     return {
         name: value
         for name, value in data.items()
-        if value not in (None, "", [], {}) and not (kind == ROLE and name in _OLD_NAMES)
+        if value not in (None, "", [], {}) and name not in repeated and not _NOT_A_SETTING.fullmatch(name)
     }
 
 

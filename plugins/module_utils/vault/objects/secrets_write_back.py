@@ -8,9 +8,7 @@ A write that was interrupted can be repeated: an object that already equals the 
 
 from __future__ import annotations
 
-import base64
 import json
-import os
 import shlex
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Optional
@@ -19,7 +17,7 @@ from ...base.errors import Code, SecretsError, VaultApiError
 from ...report.model import Fix
 from . import secrets_objects
 from .secrets_compare import UNDELETE, Difference
-from .secrets_objects import KV1, KV2, PKI_ROLE, POLICY, Cluster, Collection
+from .secrets_objects import KV1, KV2, PLANNED, POLICY, SETTINGS, Cluster, Collection, State
 
 RESTORED, UNCHANGED, FAILED = "restored", "already restored", "failed"
 NOT_RESTORED = "not restored"
@@ -42,7 +40,7 @@ class Outcome(NamedTuple):
 
 
 def write_back(snapshot: Cluster, live: Cluster, difference: Difference, keep_copy: KeepCopy) -> Outcome:
-    """Restore one object. Raises SecretsError and VaultError."""
+    """Restore a KV secret or a policy. Raises SecretsError and VaultError."""
     source, target = difference.source, difference.target
     if source is None or target is None:
         raise SecretsError("The comparison found no way to restore it.")
@@ -55,7 +53,13 @@ def write_back(snapshot: Cluster, live: Cluster, difference: Difference, keep_co
         if value is None or settings is None:
             raise SecretsError("The snapshot has no readable value for it.")
         return _write_version(live, target, name, difference, value, settings)
-    return _replace(snapshot, live, source.get_api_path(name), target, difference, keep_copy)
+    data = snapshot.read(source.get_api_path(name))
+    if data is None:
+        raise SecretsError("The snapshot has no readable value for it.")
+    wanted = secrets_objects.describe(difference.kind, data)
+    body = dict(data if difference.kind == KV1 else wanted)
+    has_versions = difference.kind == POLICY and "version" in data  # Only OpenBao has versions of policies.
+    return replace_object(live, difference, wanted, body, keep_copy, has_versions=has_versions)
 
 
 def _read_version(cluster: Cluster, collection: Collection, name: str, version: Optional[int]) -> Optional[Any]:
@@ -105,7 +109,9 @@ def _write_version(
     if difference.live_version is None:
         wanted = {key: settings[key] for key in _SETTINGS if settings.get(key) not in (None, 0, "0s", {})}
         if any((metadata or {}).get(key) != setting for key, setting in wanted.items()):
-            live.write(target.get_api_path(name), wanted)
+            # Only OpenBao counts the versions of metadata, and a mount can demand that number.
+            version = (live.read(target.get_api_path(name)) or {}).get("current_metadata_version")
+            live.write(target.get_api_path(name), wanted if version is None else {**wanted, "metadata_cas": version})
         if current != difference.snapshot_version:
             todo = Fix(
                 f"It was version {difference.snapshot_version}, and is now version {current}. Update pinned versions."
@@ -130,42 +136,47 @@ def _check_history(
     return None
 
 
-def _replace(
-    snapshot: Cluster, live: Cluster, source_path: str, target: Collection, difference: Difference, keep_copy: KeepCopy
+def replace_object(
+    live: Cluster,
+    difference: Difference,
+    wanted: State,
+    body: Mapping[str, Any],
+    keep_copy: KeepCopy,
+    *,
+    has_versions: bool = False,
 ) -> Outcome:
     """Write an object that may have no check-and-set. A write between the read here and this write is lost."""
-    kind, path, quoted = difference.kind, difference.path, shlex.quote(difference.path)
-    data = snapshot.read(source_path)
-    if data is None:
-        raise SecretsError("The snapshot has no readable value for it.")
-    wanted = secrets_objects.describe(kind, data)
-    body, todo = dict(data if kind == KV1 else wanted), Fix()
-    if difference.seen == "absent" and target.type == "approle":
-        body["role_id"] = (snapshot.read(f"{source_path}/role-id") or {}).get("role_id")
-        todo = Fix("It has its old role ID, but no secret ID. Issue new ones:", f"vault write -f {quoted}/secret-id")
-    elif difference.seen == "absent" and target.type == "userpass":
-        # Vault creates no user without a password. This one is never stored or shown.
-        body["password"] = base64.b64encode(os.urandom(33)).decode()
-        todo = Fix("The user has a random password. Set a new one:", f"vault write {quoted}/password password=-")
+    kind, path = difference.kind, difference.path
     before = live.read(path)
     state = None if before is None else secrets_objects.describe(kind, before)
     if state == wanted:
-        return Outcome(UNCHANGED, todo=todo)
-    if secrets_objects.fingerprint(kind, state) != difference.seen:
+        return Outcome(UNCHANGED)
+    has_defaults = kind in SETTINGS and difference.target is not None and difference.target.uuid == PLANNED
+    if secrets_objects.fingerprint(kind, state) != difference.seen and not has_defaults:
         raise SecretsError(_CHANGED)
-    if kind == POLICY and "version" in data:
-        body["cas"] = before["version"] if before else -1  # Only OpenBao has versions of policies.
-    elif kind == PKI_ROLE:
-        body.update({name: [] for name, value in data.items() if value == []})  # A missing list gets a default.
-    if state is not None and kind not in (KV1, POLICY):
-        # An update keeps the parameters that it does not name. This one can only be set when a role is created.
-        body = {**{name: type(value)() for name, value in state.items()}, **body}
-        body.pop("local_secret_ids", None)
-    copy = "" if before is None else keep_copy(path, before)
-    live.write(path, body)
+    request = dict(body)
+    if has_versions:
+        request["cas"] = before["version"] if before else -1
+    is_described = kind not in (KV1, POLICY)
+    if state is not None and is_described:
+        request = _add_resets(request, state, wanted)
+    copy = "" if before is None or has_defaults else keep_copy(path, before)
+    live.write(path, request)
     after = secrets_objects.describe(kind, live.read(path) or {})
+    if is_described and after.keys() - wanted.keys():
+        # The server has given a default to a field that was empty.
+        live.write(path, _add_resets(request, after, wanted))
+        after = secrets_objects.describe(kind, live.read(path) or {})
     if after != wanted:
         fields = ", ".join(sorted(name for name in {*after, *wanted} if after.get(name) != wanted.get(name)))
         previous = f" The previous content is in {copy}." if copy else ""
         raise SecretsError(f"It was written, but reading it back shows a difference in {fields}.{previous}")
-    return Outcome(RESTORED, todo=todo, copy=copy)
+    return Outcome(RESTORED, copy=copy)
+
+
+def _add_resets(body: Mapping[str, Any], live: State, wanted: State) -> dict[str, Any]:
+    """An update keeps the parameters that it does not name."""
+    request = {**{name: type(value)() for name, value in live.items() if name not in wanted}, **body}
+    # This one can only be set when a role is created.
+    request.pop("local_secret_ids", None)
+    return request

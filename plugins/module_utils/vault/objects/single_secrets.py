@@ -44,11 +44,12 @@ from ..snapshot.manifest import taken_by
 from ..stores import STORES_SPEC, open_store
 from ..stores.base import Store
 from . import secrets_compare
-from .engines.plan import KEY_KINDS, Plan
+from .confirmation import format_question, is_unrestorable, map_confirmations
+from .engines.plan import Plan
 from .engines.sides import OpenStorage
 from .engines.writer import Writer, sort_for_restore
 from .report import build_restore
-from .secrets_compare import ITEM_ERRORS, NEWER, SAME, UNREADABLE, Difference, Selection
+from .secrets_compare import ITEM_ERRORS, Difference, Selection
 from .secrets_objects import KV2, Cluster, Collection
 from .secrets_write_back import FAILED, RESTORED, Outcome
 
@@ -201,8 +202,8 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
     if not any(counts.values()):
         raise NoMatchError(
             f"No object in {facts['name']} or in the live cluster matches the paths. Nothing was changed. Write a path "
-            "as for 'vault kv get', without data/, such as secret/app/db. End a directory with a slash. Give several "
-            f"paths as a list. {' '.join(plan.notes)}".rstrip()
+            "as for 'vault kv get', without data/, such as secret/app/db. End a directory with a slash. "
+            f"{' '.join(plan.notes)}".rstrip()
         )
     header = {
         "comparison_id": os.urandom(8).hex(),
@@ -220,32 +221,12 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
         "table": [*secrets_compare.format_table(differences, counts), *map(escape_line, plan.notes)],
         "limits": plan.notes,
         "restorable": len(restorable),
-        "unrestorable": sum(_is_unrestorable(one, counts) for one in differences),
-        "confirmations": _list_confirmations(restorable, cluster),
-        "questions": {one.path: _format_question(one) for one in restorable if one.grants_access},
+        "unrestorable": sum(is_unrestorable(one, counts) for one in differences),
+        "confirmations": list(map_confirmations(restorable, cluster)),
+        "questions": {one.path: format_question(one) for one in restorable if one.grants_access},
         "grants": [one.path for one in restorable if one.grants_access],
         "replaces": [one.path for one in restorable if _replaces(one)],
     }
-
-
-def _format_question(difference: Difference) -> str:
-    if difference.kind in KEY_KINDS:
-        doubt = f"({difference.detail}) may have been destroyed"
-    else:
-        doubt = "may grant access that was withdrawn"
-    return f"{difference.path} {doubt} on purpose. To restore it, type yes"
-
-
-def _is_unrestorable(difference: Difference, counts: Mapping[str, int]) -> bool:
-    # A token for secrets and roles need not read the keys that only a wildcard has selected beside them.
-    is_optional = difference.is_added and difference.status == UNREADABLE and bool(counts[SAME])
-    return not (difference.action or difference.status == NEWER or is_optional)
-
-
-def _list_confirmations(restorable: Sequence[Difference], cluster: Mapping[str, Any]) -> list[str]:
-    """Return the confirmation for all objects. A call that does not know keys and mounts confirms only the others."""
-    others = sum(not one.is_added for one in restorable)
-    return [f"{count} {cluster['name']}" for count in dict.fromkeys([len(restorable), *filter(None, [others])])]
 
 
 def describe_differences(differences: Sequence[Difference]) -> list[dict[str, Any]]:
@@ -276,8 +257,8 @@ def run_restore(
 
     Args:
         comparison_id: the ID of the comparison that the operator has seen.
-        confirm: the number of restorable objects and the name of the cluster, separated by a space. The number
-            without the added results, which are keys and what needs a missing mount, leaves those out.
+        confirm: the number of restorable objects and the name of the cluster, separated by a space. See
+            confirmation.py for the smaller numbers.
         grants: the paths that the operator has confirmed although they may grant access. The others are skipped.
         password: the password for the copies of replaced content.
 
@@ -293,11 +274,10 @@ def run_restore(
     identity, cluster = job.identify(), comparison["cluster"]
     if identity["cluster"] != cluster:
         raise SecretsError(f"The comparison is for {cluster}, not for {identity['cluster']}. Nothing was changed.")
-    answer, accepted = " ".join(confirm.split()), _list_confirmations(differences, cluster)
+    answer, accepted = " ".join(confirm.split()), map_confirmations(differences, cluster)
     if answer not in accepted:
-        raise SecretsError(f"The confirmation is not '{accepted[0]}'. Nothing was changed.")
-    counted = [one for one in differences if answer == accepted[0] or not one.is_added]
-    chosen = sort_for_restore([one for one in counted if not one.grants_access or one.path in grants])
+        raise SecretsError(f"The confirmation is not '{next(iter(accepted))}'. Nothing was changed.")
+    chosen = sort_for_restore([one for one in accepted[answer] if not one.grants_access or one.path in grants])
     if not password and (first := next(filter(_replaces, chosen), None)):
         raise SecretsError(
             f"Cannot replace {first.path} without a password for the encrypted copy of its live content. Nothing was "

@@ -24,7 +24,14 @@ from ..objects.secrets_objects import Cluster, Collection
 
 SECRETS, POLICIES, ROLES, IDENTITIES = "secrets", "policies", "roles and keys", "identities"
 _KINDS = {objects.KV1: SECRETS, objects.KV2: SECRETS, objects.POLICY: POLICIES}
-_MORE_ROLES = {"database": "roles/", "ssh": "roles/", "transit": "keys/", "totp": "keys/", "auth/cert": "certs/"}
+_ROLES = {
+    **dict.fromkeys(("database", "pki", "ssh", "auth/token", "auth/ns_token"), "roles/"),
+    **dict.fromkeys(("transit", "totp"), "keys/"),
+    **dict.fromkeys(("auth/approle", "auth/kubernetes", "auth/jwt", "auth/oidc"), "role/"),
+    "auth/cert": "certs/",
+    "auth/userpass": "users/",
+}
+"""The directories whose objects an upgrade, also to the other product, must leave as they are."""
 _IDENTITIES = ("identity/entity/id/", "identity/group/id/")
 _DIGEST_KEY = os.urandom(32)
 """A digest must not allow guessing the value, so it can be compared only within this process."""
@@ -115,7 +122,7 @@ def _list_collections(cluster: Cluster) -> Iterator[tuple[str, Collection]]:
     yield from ((_KINDS.get(one.kind, ROLES), one) for one in objects.list_collections(mounts))
     for key, mount in mounts.items():
         path = key.removeprefix("sys/").removeprefix("mounts/")
-        if directory := _MORE_ROLES.get(f"auth/{mount['type']}" if key.startswith("sys/auth/") else mount["type"]):
+        if directory := _ROLES.get(f"auth/{mount['type']}" if key.startswith("sys/auth/") else mount["type"]):
             yield ROLES, Collection(objects.ROLE, f"{path}/{directory}")
     yield from ((IDENTITIES, Collection(objects.ROLE, path)) for path in _IDENTITIES)
 

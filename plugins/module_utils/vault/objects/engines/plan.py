@@ -1,24 +1,42 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Add missing mounts and the keys of the engines to a comparison."""
+"""Add missing mounts, the keys of the engines and the aliases of the auth methods to a comparison."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Optional
 
 from ....base.errors import SecretsError
 from .. import secrets_compare
-from ..secrets_compare import CHANGED, ITEM_ERRORS, MISSING, NEWER, UNREADABLE, WRITE, Difference, Selection
-from ..secrets_objects import ISSUER, KV1, KV2, MOUNT, SSH_ROLE, Cluster, Collection, State, list_collections
-from . import mounts, pki, ssh, transit
+from ..description import Description
+from ..secrets_compare import CHANGED, ITEM_ERRORS, MISSING, SAME, UNREADABLE, WRITE, Difference, Selection
+from ..secrets_objects import (
+    ISSUER,
+    KV1,
+    KV2,
+    MOUNT,
+    PLANNED,
+    ROLE,
+    ROLE_SETTING,
+    SETTING,
+    SETTINGS,
+    SSH_ROLE,
+    Cluster,
+    Collection,
+    State,
+    describe_mount,
+    list_mounts,
+)
+from . import aliases, described, entries, mounts, pki, ssh, transit, unsupported
 from .sides import Mounts, OpenStorage, iter_names
 
 KEY_KINDS = (transit.KEY, ISSUER, pki.KEY, ssh.CA)
 ENGINES = {"transit": transit, "pki": pki, "ssh": ssh}
-_PLANNED = "planned"
-"""Stands for the UUID of a mount that the restore will enable."""
+_FIRST_AUTH_ROLES = re.compile(r"(approle|kubernetes|jwt|oidc) role/|(ns_)?token roles/|userpass users/")
+"""The types and directories that confirmation.py counts for a call from before the descriptions."""
 
 
 class Plan:
@@ -37,19 +55,22 @@ class Plan:
         self._old_mounts = snapshot.read_mounts()
         self.notes: list[str] = []
         self._pairs = dict(self._pair_mounts())
+        self._named = selection
+        self._selection = selection.extend(list(self._iter_needed_paths()))
 
     def compare(self) -> Iterator[Difference]:
-        """Yield a result for each selected object."""
-        planned = {target: source for source, target in self._pairs.items() if target.uuid == _PLANNED}
+        """Yield a result for each selected object, and for what it needs."""
+        yield from unsupported.find(self._snapshot, self._named)
+        planned = {target: source for source, target in self._pairs.items() if target.uuid == PLANNED}
         replaced = set(map(mounts.get_key, planned))
         for source, target in self._pairs.items():
-            is_whole = self._selection.matches(source.path) or self._selection.matches(mounts.get_key(source))
-            if is_whole and target in planned:
+            is_wanted = self._is_whole(source) or self._named.list_below(f"{source.path}config")
+            if is_wanted and target in planned:
                 yield _offer_mount(planned.pop(target), target)
-            elif is_whole and target.uuid != source.uuid:
+            elif self._is_whole(source) and self._has_settings_in_mount_row(source, target):
                 yield from self._compare_settings(source, target)
         for result in self._compare_objects():
-            if result.action and result.target and result.target.uuid == _PLANNED:
+            if result.action and result.target and result.target.uuid == PLANNED:
                 # The first object that needs a mount brings it into the plan.
                 for target in [one for one in planned if result.target.path.startswith(one.path)]:
                     yield _offer_mount(planned.pop(target), target)
@@ -58,16 +79,87 @@ class Plan:
                 yield result._replace(is_added=True)
             elif result.kind != MOUNT or result.path not in replaced:
                 yield result
+        for source, target in self._pairs.items():
+            self._note_rest(source, target)
+
+    def _is_whole(self, source: Collection) -> bool:
+        return self._named.matches(source.path) or self._named.matches(mounts.get_key(source))
+
+    def _iter_needed_paths(self) -> Iterator[str]:
+        """A deleted mount returns with its content. In a new mount, a role does not work without the configuration."""
+        for source, target in self._pairs.items():
+            if target.uuid == PLANNED and self._is_whole(source):
+                yield source.path
+            elif target.uuid != source.uuid and not mounts.has_own_code(source):
+                yield f"{source.path}config*"
+
+    def _has_settings_in_mount_row(self, source: Collection, target: Collection) -> bool:
+        """Return whether `mounts.restore` writes the settings, instead of a result for each of them."""
+        if target.uuid == source.uuid or not mounts.has_own_code(source):
+            return False
+        try:
+            return target.uuid == PLANNED or (self._is_whole(source) and mounts.is_empty(self._live, target))
+        except ITEM_ERRORS:
+            # The comparison of its content reports the error.
+            return False
+
+    def _note_rest(self, source: Collection, target: Collection) -> None:
+        """Account for the stored entries that no result stands for."""
+        if target.uuid == source.uuid and not self._named.matches(source.path):
+            return
+        try:
+            if target.uuid != source.uuid:
+                rest = mounts.describe_rest(self._snapshot, source, self._live)
+            elif isinstance(self._snapshot, OpenStorage) and source.kind not in (KV1, KV2):
+                losses = " ".join(entries.describe_losses(self._snapshot, source))
+                rest = f"Some entries were not compared. If they were deleted, this applies: {losses}" if losses else ""
+            else:
+                rest = ""
+        except ITEM_ERRORS as error:
+            rest = f"Its stored entries were not checked, so more may be missing. {error}"
+        if rest:
+            self.notes.append(f"{target.path}: {rest}")
 
     def _compare_objects(self) -> Iterator[Difference]:
         for source, target in self._pairs.items():
             if source.kind in ENGINES and isinstance(self._snapshot, OpenStorage):
-                yield from self._compare_keys(
-                    Mounts(self._snapshot, source, self._live, target, target.uuid != _PLANNED)
-                )
-        pairs = list(self._pair_collections())
-        new = _WithPlanned(self._live, self._live_mounts)
-        yield from secrets_compare.compare(self._snapshot, new, self._selection, pairs)
+                results = self._compare_keys(Mounts(self._snapshot, source, self._live, target, target.uuid != PLANNED))
+                yield from (one._replace(is_described=not self._named.may_contain(source.path)) for one in results)
+            elif source.is_auth and target.uuid != source.uuid:
+                results = aliases.compare(self._snapshot, source, self._live, target)
+                yield from (one._replace(is_described=True) for one in results)
+        yield from secrets_compare.compare_mounts(self._old_mounts, self._live_mounts, self._named)
+        live = _WithPlanned(self._live, self._live_mounts)
+        pairs, failures = secrets_compare.pair_collections(self._snapshot, live, self._selection)
+        yield from (failure._replace(is_described=True) for failure in failures)
+        for pair in self._redirect(pairs):
+            results = secrets_compare.compare_pair(self._snapshot, live, self._selection, pair)
+            yield from (
+                self._mark(result, [one for one in pair if one]) for result in results if self._counts(result, pair)
+            )
+
+    def _counts(self, result: Difference, pair: secrets_compare.Pair) -> bool:
+        """An intact setting must not hide that the paths match no secret or role."""
+        if result.kind not in SETTINGS or result.status != SAME:
+            return True
+        is_of_kv = pair[0] is not None and pair[0].type in ("kv", "generic")
+        return "" in self._named.list_below(result.path) if is_of_kv else self._named.matches(result.path)
+
+    def _mark(self, result: Difference, sides: list[Collection]) -> Difference:
+        """Return the result with its place in a confirmation, and with the effect of its write."""
+        name = result.path.removeprefix(sides[-1].path)
+        is_named = not result.action or any(self._named.matches(side.path + name) for side in sides)
+        marked = result._replace(is_described=not is_named or self._needs_description(sides[-1]))
+        effect = described.describe_effect(sides[0]) if result.action and sides[0].directory else ""
+        return marked._replace(detail=f"{result.detail}; {effect}") if effect else marked
+
+    def _needs_description(self, collection: Collection) -> bool:
+        if collection.is_auth:
+            is_first = _FIRST_AUTH_ROLES.fullmatch(f"{collection.type} {collection.directory}")
+            return collection.uuid == PLANNED or not is_first
+        if collection.kind == SSH_ROLE:
+            return bool(self._no_keys)
+        return collection.kind in (ROLE, *SETTINGS)
 
     def _compare_keys(self, pair: Mounts) -> Iterator[Difference]:
         engine = ENGINES[pair.source.kind]
@@ -88,42 +180,43 @@ class Plan:
         """Return whether the operator has asked for this mount's keys, and not only for its roles or for all mounts."""
         return any(not rest.startswith("roles/") for rest in self._selection.list_below(mount.path))
 
-    def _pair_collections(self) -> Iterator[secrets_compare.Pair]:
-        """Pair as for two snapshots, but with the mounts of this plan, and without the issuers that have keys."""
-        targets = {source.uuid: target for source, target in self._pairs.items()}
-        old_collections, live_collections = list_collections(self._old_mounts), list_collections(self._live_mounts)
-        for old, new in secrets_compare.pair(old_collections, live_collections, self._selection):
-            if old is None or old.uuid not in targets:
+    def _redirect(self, pairs: list[secrets_compare.Pair]) -> Iterator[secrets_compare.Pair]:
+        """Yield the pairs with the mounts of this plan, and without what returns with a mount or with its keys."""
+        sources = {source.uuid: source for source in self._pairs}
+        for old, new in pairs:
+            if old is None or old.uuid not in sources:
                 yield old, new
-            elif old.kind != ISSUER:
-                yield old, old._replace(uuid=_PLANNED) if targets[old.uuid].uuid == _PLANNED else new
-        for source, target in self._pairs.items():
-            if source.kind == "ssh":
-                old, new = (one._replace(kind=SSH_ROLE, path=f"{one.path}roles/") for one in (source, target))
-                yield old, new
+                continue
+            source = sources[old.uuid]
+            target = self._pairs[source]
+            is_in_mount_row = old.kind == SETTING and self._has_settings_in_mount_row(source, target)
+            is_default = old.kind == ROLE_SETTING and target.uuid == PLANNED and not self._is_stored(old)
+            if old.kind != ISSUER and not is_in_mount_row and not is_default:
+                yield old, target.locate(old.kind, old.directory)
+
+    def _is_stored(self, setting: Collection) -> bool:
+        """A read returns the defaults of a setting that nobody has written."""
+        return not isinstance(self._snapshot, OpenStorage) or bool(entries.read_object(self._snapshot, setting, ""))
 
     def _pair_mounts(self) -> Iterator[tuple[Collection, Collection]]:
         """Yield each selected mount of the snapshot whose content can return, with its live or planned mount."""
-        old, live = (
-            [mount for key, state in table.items() if (mount := mounts.describe_mount(key, state))]
-            for table in (self._old_mounts, self._live_mounts)
-        )
+        old, live = list_mounts(self._old_mounts), list_mounts(self._live_mounts)
         for source, target in secrets_compare.pair(old, live, self._selection):
-            if source is None or not self._is_selected(source, target):
+            if source is None or source.path == "auth/token/" or not self._is_selected(source, target):
                 continue
-            if source.kind not in (KV1, KV2) and self._no_keys:
+            if source.kind in ENGINES and self._no_keys:
                 self.notes.append(f"{source.path}: Its keys were not compared. {self._no_keys}")
                 continue
             chosen = self._avoid_other_ca(source, target) if target and source.kind == "ssh" else target
             if chosen or self._is_free(source.path):
-                yield source, chosen or source._replace(uuid=_PLANNED)
+                yield source, chosen or source._replace(uuid=PLANNED)
 
     def _is_selected(self, source: Collection, target: Optional[Collection]) -> bool:
         paths = [mount.path for mount in (source, target) if mount]
         return any(map(self._selection.may_contain, paths)) or self._selection.matches(mounts.get_key(source))
 
     def _is_free(self, path: str) -> bool:
-        taken = [f"{key.removeprefix('sys/mounts/')}/" for key in self._live_mounts if key.startswith("sys/mounts/")]
+        taken = [describe_mount(key, state).path for key, state in self._live_mounts.items()]
         return not any(path.startswith(other) or other.startswith(path) for other in taken)
 
     def _avoid_other_ca(self, source: Collection, target: Collection) -> Collection:
@@ -132,7 +225,7 @@ class Plan:
             wanted = {ca.public_key for ca in ssh.list_cas(self._snapshot, source.path)}
             for name in iter_names(target.path.rstrip("/")):
                 if self._is_free(f"{name}/"):
-                    return source._replace(path=f"{name}/", uuid=_PLANNED)
+                    return source._replace(path=f"{name}/", uuid=PLANNED)
                 state = self._live_mounts.get(f"sys/mounts/{name}")
                 if state is None:
                     break
@@ -146,27 +239,24 @@ class Plan:
         return target
 
     def _compare_settings(self, source: Collection, target: Collection) -> Iterator[Difference]:
-        """Compare a mount that was enabled again, for example by Terraform, or by a restore that was killed."""
-        key = mounts.get_key(target)
+        """Compare an empty mount that was enabled again, for example by Terraform, or by a restore that was killed."""
         try:
             differing = ", ".join(mounts.find_differing(self._snapshot, source, self._live, target))
-            is_empty = bool(differing) and mounts.is_empty(self._live, target)
         except ITEM_ERRORS as error:
             self.notes.append(f"{target.path}: Its settings were not compared. {error}")
             return
-        if is_empty:
+        if differing:
             detail = f"is empty, and differs in {differing}"
             yield _offer_mount(source, target)._replace(status=CHANGED, detail=detail, grants_access=True)
-        elif differing:
-            yield Difference(key, MOUNT, NEWER, f"is in use, and keeps its own {differing}", is_added=True)
 
 
 def _offer_mount(source: Collection, target: Collection) -> Difference:
     is_elsewhere = target.path != source.path
     reason = f"{source.path} has another CA, which stays" if is_elsewhere else "deleted"
     detail = f"{reason}; this enables the mount with its old settings"
-    result = Difference(mounts.get_key(target), MOUNT, MISSING, detail, WRITE, grants_access=is_elsewhere)
-    return result._replace(seen="absent", source=source, target=target, is_added=True)
+    result = Difference(mounts.get_key(target), MOUNT, MISSING, detail, WRITE, is_elsewhere or source.is_auth)
+    is_described = not mounts.has_own_code(source)
+    return result._replace(seen="absent", source=source, target=target, is_added=True, is_described=is_described)
 
 
 class _WithPlanned:
@@ -178,11 +268,14 @@ class _WithPlanned:
     def read_mounts(self) -> dict[str, State]:
         return self._mounts
 
+    def read_description(self, collection: Collection) -> Description:
+        return self._live.read_description(collection)
+
     def list_names(self, collection: Collection, directory: str) -> list[str]:
-        return [] if collection.uuid == _PLANNED else self._live.list_names(collection, directory)
+        return [] if collection.uuid == PLANNED else self._live.list_names(collection, directory)
 
     def describe(self, collection: Collection, name: str) -> Optional[State]:
-        return None if collection.uuid == _PLANNED else self._live.describe(collection, name)
+        return None if collection.uuid == PLANNED else self._live.describe(collection, name)
 
 
 def pair_issuers(pair: Mounts) -> None:

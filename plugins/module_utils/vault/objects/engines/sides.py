@@ -38,24 +38,31 @@ class OpenStorage(Cluster):
             data["issuer_ref"] = self.issuer_ids.get(issuer, issuer)
         return data
 
-    def read_entry(self, mount: Collection, name: str) -> dict[str, Any]:
-        """Return a JSON entry of a mount. It may hold a key, and must stay in memory. Raises CustodesError."""
-        data = self._root.read(f"sys/raw/{self._find_prefix(mount)}{name}")
-        text = (data or {}).get("value")
+    def find_entry(self, mount: Collection, name: str) -> Optional[dict[str, Any]]:
+        """Return a JSON entry of a mount, or None. It may hold a key, and must stay in memory. Raises VaultError."""
+        text = (self._root.read(f"sys/raw/{self._find_prefix(mount)}{name}") or {}).get("value")
         # An RSA key is stored as integers with more digits than `load_json` accepts. The client has limited the size.
-        entry = load_object_at(text, 0) if isinstance(text, str) else None
+        return load_object_at(text, 0) if isinstance(text, str) else None
+
+    def read_entry(self, mount: Collection, name: str) -> dict[str, Any]:
+        """Return the result of `find_entry`, which must exist. Raises CustodesError."""
+        entry = self.find_entry(mount, name)
         if entry is None:
             raise SecretsError(f"The snapshot has no entry {name} of a known format in {mount.path}.")
         return entry
 
+    def list_entries(self, mount: Collection, directory: str) -> list[str]:
+        """Return the names in a directory of a mount's storage. Raises VaultError."""
+        return list(self._root.list_keys(f"sys/raw/{self._find_prefix(mount)}{directory}"))
+
     def _find_prefix(self, mount: Collection) -> str:
+        own = f"{'auth' if mount.is_auth else 'logical'}/{mount.uuid}/"
         if not self._is_in_namespace:
-            return f"logical/{mount.uuid}/"
+            return own
         if mount.uuid not in self._prefixes:
-            spaces = (f"namespaces/{name}" for name in self._root.list_keys("sys/raw/namespaces/"))
-            prefixes = (f"{space}logical/{mount.uuid}/" for space in spaces)
+            prefixes = (f"namespaces/{name}{own}" for name in self._root.list_keys("sys/raw/namespaces/"))
             found = (prefix for prefix in prefixes if self._root.list_keys(f"sys/raw/{prefix}"))
-            self._prefixes[mount.uuid] = next(found, f"logical/{mount.uuid}/")
+            self._prefixes[mount.uuid] = next(found, own)
         return self._prefixes[mount.uuid]
 
 

@@ -16,7 +16,7 @@ from ..secrets_write_back import RESTORED, UNCHANGED, Outcome
 from .sides import Mounts, choose_name, describe_name
 
 CA = "ssh_ca"
-LIMITS = "The IDs of issuers, the leases and config/zeroaddress do not return."
+LIMITS = "The IDs of issuers and the leases do not return."
 _ONLY_CA = "config/ca"
 
 

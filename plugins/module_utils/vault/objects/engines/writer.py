@@ -9,19 +9,27 @@ from contextlib import suppress
 
 from ....base.errors import CustodesError, SecretsError, VaultPermissionError
 from ..secrets_compare import Difference
-from ..secrets_objects import ISSUER, MOUNT, PKI_ROLE, SSH_ROLE, Cluster, Collection
+from ..secrets_objects import ISSUER, MOUNT, PKI_ROLE, ROLE_SETTING, SETTING, SSH_ROLE, Cluster, Collection
 from ..secrets_write_back import KeepCopy, Outcome, write_back
-from . import mounts, pki, ssh, transit
+from . import aliases, described, mounts, pki, ssh, transit
 from .plan import ENGINES, pair_issuers
 from .sides import Mounts, OpenStorage
 
-_ORDER = (MOUNT, ISSUER, pki.KEY, pki.CRL, transit.KEY, ssh.CA)
-"""The kinds that return before all others."""
+_KEYS = (ISSUER, pki.KEY, pki.CRL, transit.KEY, ssh.CA)
+_CONNECTIONS, _OTHERS = "config/", "others"
+_ORDER = (MOUNT, SETTING, *_KEYS, _CONNECTIONS, _OTHERS, ROLE_SETTING, aliases.ALIASES)
 
 
 def sort_for_restore(differences: list[Difference]) -> list[Difference]:
-    """Return mounts, then keys and revocations, and then everything that needs them."""
-    return sorted(differences, key=lambda one: _ORDER.index(one.kind) if one.kind in _ORDER else len(_ORDER))
+    """Return mounts and their settings, then keys and revocations, and then everything that needs them."""
+    return sorted(differences, key=_rank)
+
+
+def _rank(difference: Difference) -> int:
+    if difference.kind in _ORDER:
+        return _ORDER.index(difference.kind)
+    is_connection = difference.source is not None and difference.source.directory == _CONNECTIONS
+    return _ORDER.index(_CONNECTIONS if is_connection else _OTHERS)
 
 
 class Writer:
@@ -29,6 +37,7 @@ class Writer:
 
     def __init__(self, snapshot: Cluster, live: Cluster, keep_copy: KeepCopy) -> None:
         self._snapshot, self._live, self._keep_copy = snapshot, live, keep_copy
+        self._unconfigured: set[str] = set()
         self._unfinished: set[str] = set()
         self._paired: set[Collection] = set()
 
@@ -37,21 +46,32 @@ class Writer:
         source, target = difference.source, difference.target
         if source is None or target is None:
             raise SecretsError("The comparison found no way to restore it.")
+        if target.mount_path in self._unconfigured:
+            raise SecretsError(f"It was not written, because a setting of {target.mount_path} has failed.")
+        try:
+            return self._write(difference, source, target)
+        except CustodesError:
+            # An issuer would sign certificates without the mount's URLs. A KV secret needs no setting.
+            if difference.kind in (MOUNT, SETTING) and source.type not in ("kv", "generic"):
+                self._unconfigured.add(target.mount_path)
+            elif difference.kind in _KEYS:
+                self._unfinished.add(target.path)
+            raise
+
+    def _write(self, difference: Difference, source: Collection, target: Collection) -> Outcome:
+        name = difference.path.removeprefix(target.path)
         if difference.kind == MOUNT:
             return mounts.restore(self._snapshot, source, self._live, target)
-        if difference.kind in _ORDER:
-            return self._write_key(difference, self._open(source, target))
+        if difference.kind == aliases.ALIASES:
+            return aliases.restore(self._snapshot, source, self._live, target)
+        if difference.kind in _KEYS:
+            outcome: Outcome = ENGINES[source.kind].restore(self._open(source, target), name)
+            return outcome
         if difference.kind in (PKI_ROLE, SSH_ROLE):
-            self._prepare_role(*(one._replace(path=one.path.removesuffix("roles/")) for one in (source, target)))
+            self._prepare_role(source.locate(source.type, ""), target.locate(target.type, ""))
+        if source.directory:
+            return described.restore(self._snapshot, self._live, source, name, difference, self._keep_copy)
         return write_back(self._snapshot, self._live, difference, self._keep_copy)
-
-    def _write_key(self, difference: Difference, pair: Mounts) -> Outcome:
-        try:
-            outcome: Outcome = ENGINES[pair.source.kind].restore(pair, difference.path.removeprefix(pair.target.path))
-        except CustodesError:
-            self._unfinished.add(pair.target.path)
-            raise
-        return outcome
 
     def _prepare_role(self, source: Collection, target: Collection) -> None:
         if target.path in self._unfinished:

@@ -1,0 +1,238 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A deleted mount or auth method comes back working. LAB_SEED selects the values of the random mounts."""
+
+import base64
+import json
+import os
+import random
+import time
+from contextlib import nullcontext
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.engines.plan import Plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import (
+    Cluster,
+    list_mounts,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import open_store
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import padding, rsa
+from integration import random_mounts
+from integration.test_snapshot_reader import connect
+from lab.playbook import make_origin, take_snapshot
+from lab.restored import node_options
+from lab.seed import has_database
+
+pytestmark = pytest.mark.both_products(extra_on_vault=True)
+
+SEED = int(os.environ.get("LAB_SEED", "137"))
+PASSWORD = "only-alice-knows"
+ALICE, CI = "auth/people/users/alice", "auth/jwt/role/ci"
+SIGNER = rsa.generate_private_key(65537, 2048)
+PUBLIC_KEY = (
+    SIGNER.public_key()
+    .public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
+    .decode()
+)
+BOOKKEEPING = ("hmac_key", "HMACKey", "version")
+
+
+def make_jwt():
+    now = int(time.time())
+    claims = {"sub": "ci", "aud": "ci", "groups": ["builders"], "nbf": now, "exp": now + 600}
+    parts = [encode(json.dumps(part).encode()) for part in ({"alg": "RS256"}, claims)]
+    return ".".join([*parts, encode(SIGNER.sign(".".join(parts).encode(), padding.PKCS1v15(), hashes.SHA256()))])
+
+
+def encode(data):
+    return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+
+def get_key(mount):
+    return f"sys/{mount}" if mount.startswith("auth/") else f"sys/mounts/{mount}"
+
+
+def fill_logins(live):
+    """Each login has its policy only through the identity engine."""
+    live.write("sys/auth/people", {"type": "userpass"})
+    live.write("sys/auth/jwt", {"type": "jwt"})
+    accessors = {path: method["accessor"] for path, method in live.read("sys/auth").items()}
+    live.write(ALICE, {"password": PASSWORD})
+    entity = live.write("identity/entity", {"name": "alice", "policies": ["payroll"]})["id"]
+    live.write(
+        "identity/entity-alias", {"name": "alice", "canonical_id": entity, "mount_accessor": accessors["people/"]}
+    )
+    own_path = f"secret/data/{{{{identity.entity.aliases.{accessors['people/']}.name}}}}"
+    live.write("sys/policies/acl/own", {"policy": f'path "{own_path}" {{ capabilities = ["read"] }}'})
+    live.write("auth/jwt/config", {"jwt_validation_pubkeys": [PUBLIC_KEY]})
+    live.write(CI, {"role_type": "jwt", "user_claim": "sub", "groups_claim": "groups", "bound_audiences": ["ci"]})
+    group = live.write("identity/group", {"name": "builders", "type": "external", "policies": ["build"]})["id"]
+    live.write("identity/group-alias", {"name": "builders", "canonical_id": group, "mount_accessor": accessors["jwt/"]})
+
+
+def fill_random(origin, live):
+    """Return the paths of the mounts. The lab may have built Vault without some engines."""
+    live.write("sys/mounts/ca", {"type": "pki"})
+    ca = live.write("ca/root/generate/internal", {"common_name": "CA", "key_type": "ec"})["certificate"]
+    offered = live.read("sys/plugins/catalog")
+    generator, mounts, accepted = random.Random(SEED), [], 0  # noqa: S311 - test data
+    for (mount, kind), objects in random_mounts.list_objects(ca, PUBLIC_KEY).items():
+        is_offered = kind in offered["auth" if mount.startswith("auth/") else "secret"]
+        if is_offered or (kind == "database" and has_database(origin.cluster)):
+            live.write(get_key(mount), {"type": kind})
+            accepted += random_mounts.fill(origin.cluster.client(), mount, objects, generator)
+            mounts.append(mount)
+    assert accepted > 10 * len(mounts)
+    live.write("auth/r-approle/role/random/secret-id", {})
+    return mounts
+
+
+@pytest.fixture(scope="module")
+def world(lab, tmp_path_factory):
+    directory = tmp_path_factory.mktemp("mounts")
+    origin = make_origin(lab, "mounts", nodes=1, awskms=False)
+    live = Cluster(connect(origin))
+    methods = live.read("sys/plugins/catalog")["auth"]
+    has_logins = {"jwt", "userpass"} <= set(methods)
+    if has_logins:
+        fill_logins(live)
+    if has_database(origin.cluster):
+        lab.postgres.query(
+            f"CREATE ROLE static LOGIN PASSWORD 'x'; GRANT static TO {lab.postgres.user} WITH ADMIN OPTION"
+        )
+        live.write("database/config/postgres", {"allowed_roles": ["*"]})
+        live.write("database/static-roles/app", {"db_name": "postgres", "username": "static", "rotation_period": "24h"})
+    mounts = fill_random(origin, live)
+    take_snapshot(origin.cluster, directory / "store")
+    node = NodeOptions.from_options(node_options(lab, origin.cluster, directory / "work") | {"key_shares": origin.keys})
+    stores = [open_store({"type": "filesystem", "path": str(directory / "store")})]
+    job = single_secrets.Job(lambda: nullcontext(connect(origin)), stores, node, directory / "out", 0, {})
+    yield SimpleNamespace(origin=origin, live=live, job=job, mounts=mounts, has_logins=has_logins)
+    origin.cluster.stop()
+
+
+@pytest.fixture
+def logins(world):
+    if not world.has_logins:
+        pytest.skip("This server lacks the auth methods JWT and userpass.")
+
+
+def disable(world, *mounts):
+    for mount in mounts:
+        connect(world.origin).request("DELETE", get_key(mount))
+
+
+def compare(world, *paths):
+    return single_secrets.run_comparison(world.job, NEWEST, Selection(paths), allow_other_cluster=False)
+
+
+def restore(world, comparison, declined=()):
+    grants = [path for path in comparison["grants"] if path not in declined]
+    arguments = (comparison["comparison_id"], comparison["confirmations"][0], grants, "password")
+    result = single_secrets.run_restore(world.job, *arguments, check_mode=False)
+    assert "failed" not in result, result["msg"]
+    return result
+
+
+def log_in(world, path, **body):
+    return connect(world.origin).request("POST", path, json=body)["auth"]["policies"]
+
+
+def read_entries(job, mounts, world):
+    """Return the stored settings and roles of the newest snapshot, and the results that a comparison still has."""
+    entries = {}
+    with job.open_sides(NEWEST, lambda _snapshot: None) as sides:
+        storage = sides.snapshot
+        pending = [(one, "") for one in list_mounts(storage.read_mounts()) if one.path.rstrip("/") in mounts]
+        for mount, directory in pending:
+            for name in (directory + one for one in storage.list_entries(mount, directory)):
+                if name.endswith("/"):
+                    pending.append((mount, name))
+                elif name.endswith(("random", "config")) or name.startswith("config/"):
+                    entries[mount.path + name] = storage.find_entry(mount, name) or {}
+        plan = Plan(storage, world.live, Selection([f"{mount}/" for mount in mounts]), "")
+        return entries, [one for one in plan.compare() if one.action]
+
+
+def normalize(entries):
+    """An empty list equals a missing one. The other entries are bookkeeping."""
+    settings = {path: one for path, one in entries.items() if "crls/" not in path and "igration" not in path}
+    return {
+        (path, field): value
+        for path, entry in settings.items()
+        for field, value in entry.items()
+        if value and field not in BOOKKEEPING and not path.endswith("last-run")
+    }
+
+
+def test_random_mounts_return_with_equal_stored_entries(world, tmp_path):
+    before, _left = read_entries(world.job, world.mounts, world)
+    disable(world, *world.mounts)
+    comparison = compare(world, *map(get_key, world.mounts))
+    result = restore(world, comparison)
+    take_snapshot(world.origin.cluster, tmp_path)
+    after_job = replace(world.job, stores=[open_store({"type": "filesystem", "path": str(tmp_path)})])
+    after, _left = read_entries(after_job, world.mounts, world)
+    assert normalize(after) == normalize(before), f"LAB_SEED={SEED}"
+    assert read_entries(world.job, world.mounts, world)[1] == []
+    # Each other entry is known to be bookkeeping.
+    assert [note for note in comparison["limits"] if "Issuers" not in note] == [
+        "auth/r-approle/: Its secret IDs do not return, so issue new ones to the clients."
+    ]
+    texts = [json.dumps([comparison, result]), *(file.read_text() for file in world.job.directory.iterdir())]
+    assert not [text for text in texts if "only-stored" in text]
+
+
+@pytest.mark.usefixtures("logins")
+def test_logins_work_again_with_the_policies_of_their_identities(world):
+    disable(world, "auth/people", "auth/jwt")
+    # The operator has enabled this one again, and names only a role.
+    world.live.write("sys/auth/jwt", {"type": "jwt"})
+    comparison = compare(world, ALICE, CI)
+    assert comparison["confirmations"] == ["6 mounts", "1 mounts"]
+    assert len(comparison["grants"]) == 6
+    summary = " ".join(map(str.strip, restore(world, comparison)["summary"]))
+    assert "payroll" in log_in(world, "auth/people/login/alice", password=PASSWORD)
+    assert "build" in log_in(world, "auth/jwt/login", role="ci", jwt=make_jwt())
+    assert "sys/policies/acl/own" in summary
+
+
+@pytest.mark.extra
+@pytest.mark.usefixtures("logins")
+def test_a_second_run_moves_the_alias_that_a_login_has_created_meanwhile(world):
+    disable(world, "auth/people")
+    restore(world, compare(world, "auth/people/"), declined=["auth/people/aliases"])
+    assert "payroll" not in log_in(world, "auth/people/login/alice", password=PASSWORD)
+    restore(world, compare(world, "auth/people/"))
+    assert "payroll" in log_in(world, "auth/people/login/alice", password=PASSWORD)
+
+
+def test_a_database_issues_credentials_again_and_rotates_nothing_unasked(world, lab):
+    if not has_database(world.origin.cluster):
+        pytest.skip("This server lacks the database engine.")
+    static = world.live.read("database/static-creds/app")["password"]
+    disable(world, "database")
+    comparison = compare(world, "database/")
+    assert "ROTATES THE PASSWORD" in comparison["questions"]["database/static-roles/app"]
+    restore(world, comparison, declined=["database/static-roles/app"])
+    issued = world.live.read("database/creds/readonly")
+    assert lab.postgres.query("SELECT 1", user=issued["username"], password=issued["password"]) == [["1"]]
+    assert lab.postgres.query("SELECT 1", user="static", password=static) == [["1"]]
+
+
+def test_a_changed_setting_is_found_and_other_objects_are_named(world):
+    world.live.write("secret/config", {"max_versions": 3})
+    comparison = compare(world, "secret/config", "identity/mfa/method/totp/1", "sys/namespaces/team")
+    rows = {one["path"]: one for one in comparison["differences"]}
+    assert "MFA method" in rows["identity/mfa/method/totp/1"]["detail"]
+    assert "set namespace" in rows["sys/namespaces/team"]["detail"]
+    restore(world, comparison)
+    assert world.live.read("secret/config")["max_versions"] == 0
