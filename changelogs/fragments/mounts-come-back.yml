@@ -13,3 +13,10 @@ bugfixes:
   - >-
     A time selects the last snapshot before it even if that one is flagged, unless its Raft index has decreased. ``vault_secrets_to`` and
     ``recover_vault`` used an older state.
+  - >-
+    recover_vault_secrets - restore RSA transit keys, and issuers with a ``manual_chain`` or a revoked intermediate. A recreated HMAC key and a
+    soft-deleted key no longer count as ``same``. The time for revocations grows with their number, and not with its square.
+security_fixes:
+  - >-
+    recover_vault_secrets - an issuer returns with the revocations of all issuers that have its key and subject. If you have restored a renewed or
+    cross-signed CA without its twin, revoked certificates may be valid again. Run the restore again with the same snapshot.
