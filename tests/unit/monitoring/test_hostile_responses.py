@@ -25,7 +25,7 @@ def test_response_with_too_many_values_is_rejected(item: str, count: int) -> Non
 
 def test_log_response_with_too_many_values_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(backends, "_fetch", Mock(return_value=b"[" + b'"",' * 1_000_000 + b"0]"))
-    with pytest.raises(LogsError, match="did not return JSON"):
+    with pytest.raises(LogsError, match="more than 1000000 values"):
         backends._fetch_json(Mock(url="http://127.0.0.1"), "address")
 
 
