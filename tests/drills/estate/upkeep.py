@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import ExitStack, contextmanager
 
 from lab.processes import wait_for
@@ -42,4 +43,4 @@ def list_firewall_tables(estate):
 
 def _uses_webhook(machines, host):
     """After a refusal, the scanner pauses before it uses the webhook again."""
-    return "Next attempt" not in machines.shell(host, "custodes detect --last || true")
+    return not re.search("Next attempt in [1-9]", machines.shell(host, "custodes detect --last || true"))
