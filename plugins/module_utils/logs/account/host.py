@@ -91,9 +91,8 @@ class HostAccount:
         return self._copy.describe()
 
     def _compare(self, alias: str, search: Json, directory: Directory, ledger: Ledger) -> Json:
-        spans = [(start, end) for start, end in search["spans"]]
         with open(search["keys"], "rb") as file:
-            waiting = ledger.compare(spans, read_keys(file), may_wait=search["may_wait"])
+            waiting = ledger.compare(search["spans"], read_keys(file), may_wait=search["may_wait"])
         expired = ledger.forget_before(search["expired_before"])
         account = {"waiting": waiting, "expired": expired, **ledger.describe_missing()}
         lines = ledger.count_local((self._period.start, self._period.end))
