@@ -61,11 +61,13 @@ class TaskHosts:
             raise LogsError(f"Cannot copy the list of a backend's lines to the host: {error}") from error
         finally:
             for path in files.values():
+                # Not through base/: these are the temporary files of this run.
                 Path(path).unlink()
 
     def search(self, backend: Json, request: Json) -> Json:
         """See `Hosts`."""
         checked = validate_options("the search", BACKEND_SPEC, backend)
+        # Not through base/: this creates a private file with a random name.
         handle, keys = tempfile.mkstemp(prefix="custodes-account-")
         os.close(handle)
         try:
@@ -73,6 +75,7 @@ class TaskHosts:
                 return {**proof_host.search(checked, {**request, "files": {"result": keys}}), "keys": keys}
             return {**self.fetch_result({"step": "search", "backend": checked, "request": request}, keys), "keys": keys}
         except LogsError as error:
+            # Not through base/: this is the temporary file of this run.
             Path(keys).unlink()
             raise LogsError(Redactor(checked).text(str(error))) from None
 

@@ -178,12 +178,14 @@ class ActionModule(Action):
         """Fetch the lines of this host. They wait beside the result, where there is room for them."""
         dest, period = self._read_collection()
         try:
+            # Not through base/: this creates a private directory with a random name.
             directory = Path(tempfile.mkdtemp(prefix=f".{dest.name}.", dir=dest.parent))
         except OSError as error:
             raise ConfigError(
                 f"Cannot write to {dest.parent}: {error.strerror}. Correct log_pipeline_collect."
             ) from error
         file = directory / "lines.gz"
+        # Not through base/: the directory is private to this run.
         file.touch(0o600)
         try:
             local = self._open_hosts().fetch_result(
@@ -202,6 +204,7 @@ class ActionModule(Action):
             merged = collection.merge(exports, dest, database) if exports else {}
         finally:
             for result in results.values():
+                # Not through base/: the directory is private to this run.
                 shutil.rmtree(result["directory"], ignore_errors=True)
         results = {host: {**result, **merged.get(host, {})} for host, result in results.items()}
         show(report.build_collection_report(str(dest), period, results))

@@ -30,8 +30,10 @@ def start_miner(parent: str, marker: str, seconds: int) -> dict[str, Any]:
     directory = ""
     try:
         # The name of a miner alone is only a hint. The hidden directory is a second sign.
+        # Not through base/: this creates a private directory with a random name.
         directory = tempfile.mkdtemp(prefix=f".{marker}", dir=parent)
         program = os.path.join(directory, _NAME)
+        # Not through base/: the directory is private to this run.
         shutil.copy("/bin/sleep", program)
         null = subprocess.DEVNULL
         # pylint: disable-next=ansible-bad-function
@@ -40,6 +42,7 @@ def start_miner(parent: str, marker: str, seconds: int) -> dict[str, Any]:
         )
     except OSError as error:
         if directory:
+            # Not through base/: the directory is private to this run.
             shutil.rmtree(directory, ignore_errors=True)
         raise DrillError(
             f"Cannot start the simulated miner in {parent}: {explain(error)}. Set dr_drill_host_detection_directory to "

@@ -134,6 +134,7 @@ class HostAccount:
         except (OSError, sqlite3.Error) as error:
             # A full disk would stop Fluent Bit.
             with suppress(OSError):
+                # Not through base/: the name is random, and belongs to this run.
                 os.unlink(os.path.join(path, self._ledger_name))
             reason = explain(error) if isinstance(error, OSError) else error
             raise LogsError(

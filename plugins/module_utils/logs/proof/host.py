@@ -80,6 +80,7 @@ def _open_result(request: Mapping[str, Any]) -> IO[bytes]:
     """The user of the connection has created the file in a private directory, and fetches it from there."""
     path = request["files"]["result"]
     try:
+        # Not through base/: this creates no file, and follows no link.
         return os.fdopen(os.open(path, os.O_WRONLY | os.O_NOFOLLOW | os.O_TRUNC), "wb")
     except OSError as error:
         raise LogsError(f"Cannot write {path}: {explain(error)}.") from error
