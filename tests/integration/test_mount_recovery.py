@@ -42,7 +42,7 @@ PUBLIC_KEY = (
     .public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
     .decode()
 )
-BOOKKEEPING = ("hmac_key", "HMACKey", "version")
+BOOKKEEPING = ("hmac_key", "HMACKey", "version", "name")
 
 
 def make_jwt():
