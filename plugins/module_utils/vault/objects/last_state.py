@@ -256,7 +256,7 @@ class Search:
         if not self._has_log or trace.gone is None:
             return paths, trace
         last, gone, start = trace.last, trace.gone, trace.last.time
-        for _ in range(MAX_LOG_READS):
+        for _read in range(MAX_LOG_READS):
             middle = (start + gone.time) // 2
             if middle <= start:
                 break
