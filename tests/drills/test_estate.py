@@ -18,7 +18,7 @@ from types import SimpleNamespace
 import pytest
 import yaml
 from drills.estate.defects import DEAD_PAGER, DEFECTS, OUTAGE_ALERT, SUBJECTS
-from drills.estate.judge import Part, list_statuses, matches
+from drills.estate.judge import Part, list_findings, list_statuses, matches
 from drills.estate.upkeep import hidden, list_firewall_tables, settle
 from lab.fluent_bit import WHERE_FROM, fluent_bit_binary
 
@@ -129,9 +129,10 @@ def test_a_dead_pager_after_a_fault_ends_the_earlier_pass(estate, operator, heal
         outcome = operator.drill("logs", "alerting", records=records)
         tables = list_firewall_tables(estate)
 
-    part = read_part(estate, outcome, "alerting")
-    assert part.verdict != "passed", part
-    assert set(part.findings) - set(earlier.findings), part
+    # The failing notifications can abort the drill before the alerting part begins.
+    assert outcome.rc != 0
+    assert "alerting" not in [part["name"] for part in outcome.record["parts"] if part["verdict"] == "passed"]
+    assert set(list_findings(outcome.record, "alerting")) - set(earlier.findings), outcome.record["findings"]
     assert tables == {}
     (status,) = list_statuses(outcome.report, outcome.record)
     assert matches("^Incomplete.*Alerting", status)

@@ -18,9 +18,10 @@ import jsonschema
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, stop_condition
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.rollback_timer import read_start_time
 from lab.alertmanager import Alertmanager
-from lab.playbook import ROOT, Playbook
+from lab.playbook import ROOT, TIMEOUT, Playbook
 from lab.processes import wait_for
 from unit.modules.runner import Runner
 
@@ -62,6 +63,11 @@ def fault(capsys: pytest.CaptureFixture[str], healthy: Path, alertmanager: Alert
     runner(state="rolled_back")
 
 
+def inject(fault, **options):
+    result = fault(**options)
+    assert not result.get("failed"), result["msg"]
+
+
 def read_watcher_pid(healthy: Path) -> int:
     return int(json.loads((healthy.parent / "state/logs.json").read_text())["watcher_pid"])
 
@@ -90,7 +96,7 @@ def test_expected_alert_leaves_the_rollback_to_the_drill(
     fault: Runner, alertmanager: Alertmanager, healthy: Path
 ) -> None:
     fire(alertmanager, "LokiNotReady")
-    fault()
+    inject(fault)
     pid = read_watcher_pid(healthy)
     result = fault(state="rolled_back")
     assert (result["fault"]["rolled_back_by"], "stop_reason" in result) == ("drill", False)
@@ -113,7 +119,7 @@ def test_nothing_is_injected_blindly_or_during_an_alert(
 
 
 def test_loss_of_every_alertmanager_ends_the_fault(fault: Runner, alertmanager: Alertmanager, healthy: Path) -> None:
-    fault(stop_condition={"urls": [alertmanager.url], "unreachable_after": 0.1})
+    inject(fault, stop_condition={"urls": [alertmanager.url], "unreachable_after": 0.1})
     alertmanager.kill()
     wait_for("the fault is rolled back", healthy.exists)
     assert "no Alertmanager has responded" in fault(state="rolled_back")["stop_reason"]
@@ -129,7 +135,7 @@ def test_alert_ends_the_wait_for_a_slow_fault(fault: Runner, alertmanager: Alert
 
 def test_failed_rollback_is_reported_and_retried(fault: Runner, alertmanager: Alertmanager, healthy: Path) -> None:
     source = healthy.with_name("source")
-    fault(commands={**fault.options["commands"], "rollback": ["cp", str(source), str(healthy)]})
+    inject(fault, commands={**fault.options["commands"], "rollback": ["cp", str(source), str(healthy)]})
     fire(alertmanager, "VaultDown")
     wait_for("the condition is met", (healthy.parent / "state/logs.stopped").exists)
     result = fault.fails(state="rolled_back", wait=0)
@@ -142,7 +148,7 @@ def test_failed_rollback_is_reported_and_retried(fault: Runner, alertmanager: Al
 
 
 def test_killed_watcher_is_reported(fault: Runner, healthy: Path) -> None:
-    fault()
+    inject(fault)
     pid = read_watcher_pid(healthy)
     os.kill(pid, signal.SIGKILL)
     wait_for("the watcher has ended", lambda: read_start_time(pid) is None)
@@ -178,7 +184,7 @@ def test_drill_is_stopped_while_its_playbook_is_blocked(
     (directory / "secondary.log").touch()
     playbook = Playbook(variables, directory / "run", None, "playbooks/dr_drill.yml")
     running = playbook.start("--tags", "logs,alerting")
-    running.wait_for_task("Find the line in the secondary backend")
+    wait_for("the drill has logged its line", (directory / "app.log").read_text, TIMEOUT)
     running.pause()
     try:
         fire(alertmanager, "LokiNotReady", instance="localhost:3100")
@@ -197,4 +203,4 @@ def test_drill_is_stopped_while_its_playbook_is_blocked(
     (part,) = record["parts"]
     assert (part["verdict"], part["measured"], part["fault"]["rolled_back_by"]) == ("failed", None, "stop_condition")
     assert reason in (directory / "records/report.html").read_text()
-    assert "has received the missed lines] *" not in run.output
+    assert Code.AWAIT_BACKLOG.value not in run.output

@@ -29,7 +29,7 @@ class Part:
         self.measurements = entry["measurements"]
         self._evidence = entry["evidence"]
         self._addresses = addresses
-        self.findings = [finding["text"] for finding in record["findings"] if finding["part"] == name]
+        self.findings = list_findings(record, name)
         lines = filter(None, map(_VERDICT.fullmatch, self._evidence))
         self._verdicts = [Verdict(match["word"] == "passed", match["name"], match["cause"] or "") for match in lines]
 
@@ -57,6 +57,10 @@ class Part:
         spellings = [re.escape(f"{name}{separator}{port}") for name in (host, self._addresses[host])]
         pattern = rf"\b(?:{'|'.join(spellings)})\b"
         return [verdict for verdict in self._verdicts if re.search(pattern, verdict.name)]
+
+
+def list_findings(record, part):
+    return [finding["text"] for finding in record["findings"] if finding["part"] == part]
 
 
 def matches(pattern, text):
