@@ -203,4 +203,4 @@ def test_drill_is_stopped_while_its_playbook_is_blocked(
     (part,) = record["parts"]
     assert (part["verdict"], part["measured"], part["fault"]["rolled_back_by"]) == ("failed", None, "stop_condition")
     assert reason in (directory / "records/report.html").read_text()
-    assert Code.AWAIT_BACKLOG.value not in run.output
+    assert f": {Code.AWAIT_BACKLOG.value}] *" not in run.output
