@@ -23,7 +23,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     CustodesError,
     LogsError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line, escape_message
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import (
+    escape_line,
+    escape_message,
+    join_names,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account import collection
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.access import Access
@@ -150,9 +154,7 @@ class ActionModule(Action):
             totals[alias] = totals.get(alias, 0) + count
         lines = " and ".join(f"{count} lines to {alias}" for alias, count in totals.items())
         if not to_bool(self._reader.get("log_pipeline_refill") or False):
-            answer = ask(
-                escape_line(f"Send {lines}, from {report.name_hosts(list(proofs))}? Type yes"), is_secret=False
-            )
+            answer = ask(escape_line(f"Send {lines}, from {join_names(list(proofs))}? Type yes"), is_secret=False)
             if (answer or "").strip().lower() not in ("y", "yes"):
                 run = self._describe_run(can_refill=False)
                 command = run.format_proof(log_pipeline_since=run.since, log_pipeline_refill="true")
@@ -211,7 +213,7 @@ class ActionModule(Action):
         unread = [host for host in results if host not in merged]
         return {
             "changed": bool(merged),
-            **_fail_with([f"The file lacks {report.name_hosts(unread)}."] if unread else []),
+            **_fail_with([f"The file lacks {join_names(unread)}."] if unread else []),
         }
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ..base.hiding.redaction import hide_url
+from ..base.text import join_names
 from .fields import COVERED, FOUND, SUBJECTS
 from .running_part import RunningPart
 from .settings import Settings, get_address
@@ -75,7 +76,7 @@ def _record_coverage(part: RunningPart) -> None:
     part.record({"measurements": {FOUND: max(len(found), len(covered))}})
     others = [subject for subject in found if subject not in covered]
     if len(found) > len(covered) and part.name != "monitoring":
-        part.record({"evidence": [f"not covered: {_shorten(others)}"]})
+        part.record({"evidence": [f"not covered: {join_names(others, _MAX_LISTED)}"]})
     judged = {*part.progress.failures, *part.progress.notes}
     defects = {host: text for host, text in estate.defects.get(part.name, {}).items() if host not in judged}
     findings = [f"{host}, which this part has not covered: {text}" for host, text in defects.items()]
@@ -90,8 +91,3 @@ def _list_covered(name: str, settings: Settings) -> Sequence[str]:
     if name == "monitoring":
         return [settings.describe_stopped_prometheus()]
     return settings.list_hosts(name)
-
-
-def _shorten(names: Sequence[str]) -> str:
-    rest = len(names) - _MAX_LISTED
-    return ", ".join(names[:_MAX_LISTED]) + (f" and {rest} more" if rest > 0 else "")

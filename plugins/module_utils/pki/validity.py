@@ -107,11 +107,6 @@ def parse_certificate(pem: str) -> Certificate:
     )
 
 
-def read_expiry(pem: str) -> float:
-    """Return the time at which a certificate expires."""
-    return parse_certificate(pem).not_after
-
-
 def read_crl_updates(start: bytes) -> tuple[float, float]:
     """Return ``thisUpdate`` and ``nextUpdate`` from the start of a CRL in DER. They precede the revoked serials."""
     _algorithm, _issuer, this_update, next_update = _read_signed_fields(start, _INTEGER, 4)

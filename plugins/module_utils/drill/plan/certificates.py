@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 
+from ...base.text import join_names
 from ...pki.chain import get_alt_names, matches_host
 from ...pki.rotation.family import parse
 from ...pki.users.found import Listener
@@ -95,8 +96,7 @@ class CertificatePlanner:
             unused = user.unserved if user.host in hosts else [*user.served, *user.unserved]
             left_out += [f"{certificate.name} on {user.host.name}" for certificate in unused]
         if left_out:
-            rest = f" and {len(left_out) - _MAX_NAMED} more" if len(left_out) > _MAX_NAMED else ""
-            sentences.append(f"Not covered: {', '.join(left_out[:_MAX_NAMED])}{rest}.")
+            sentences.append(f"Not covered: {join_names(left_out, _MAX_NAMED)}.")
         return sentences
 
     def _describe_schedule(self, host: Host, certificate: Certificate) -> str:

@@ -9,7 +9,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ...base.text import count
+from ...base.text import count, join_names
 from ...base.times import format_utc
 from ...report.charts import duration
 from ...report.commands import format_playbooks
@@ -20,7 +20,7 @@ from .result import HostProof
 Json = dict[str, Any]
 Proofs = Mapping[str, HostProof]
 
-_MAX_NAMED, _MAX_SHOWN_GAPS = 5, 5
+_MAX_SHOWN_GAPS = 5
 
 
 class Run(NamedTuple):
@@ -52,12 +52,6 @@ def build_report(proofs: Proofs, run: Run) -> Report:
             _describe_period(periods) if periods else Fact("Covers", "one new line of each host, and no earlier line")
         ],
     )
-
-
-def name_hosts(names: Sequence[str]) -> str:
-    """Return the first names, and the number of the others."""
-    rest = len(names) - _MAX_NAMED
-    return ", ".join(names[:_MAX_NAMED]) + (f" and {rest} more" if rest > 0 else "")
 
 
 def format_moment(nanoseconds: int) -> str:
@@ -195,7 +189,7 @@ def _iter_notices(proofs: Proofs) -> Iterator[Notice]:
         for notice in _iter_host_notices(proof):
             hosts.setdefault(notice, []).append(name)
     for notice, names in hosts.items():
-        yield notice._replace(text=f"{name_hosts(names)}: {notice.text}")
+        yield notice._replace(text=f"{join_names(names)}: {notice.text}")
 
 
 def _iter_host_notices(proof: HostProof) -> Iterator[Notice]:

@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ...base.errors import CaError
-from ...base.text import count
+from ...base.text import count, join_names
 from ...report.model import Fix, Level, Report, Section, Verdict
 from ..dependents import Dependents
 from ..vault_pki import VaultPki
 from . import intermediates
 from .ca_files import list_anchors, name_old_root
-from .run import Run, join_names
+from .run import Run
 from .servers import list_broken
 from .state import Host
 from .user_report import format_setting, name_users, tabulate

@@ -11,12 +11,12 @@ from pathlib import Path
 
 from ...base.disk.service_paths import make_work_directory
 from ...base.errors import CaError
-from ...base.text import count
+from ...base.text import count, join_names
 from . import detector, finishing, intermediates, roots, servers
 from .ca_files import CaFiles, Keeper
 from .family import parse, split_pems
 from .forecast import Forecast
-from .run import Run, join_names
+from .run import Run
 from .state import Rotation, Settings
 from .user_report import build_plan, name_users, to_pattern
 from .users import Handling, Kind, Remedy, User

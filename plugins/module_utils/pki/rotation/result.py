@@ -10,13 +10,13 @@ import shlex
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from ...base.text import count
+from ...base.text import count, join_names
 from ...report.commands import format_playbooks
 from ...report.model import Fact, Fix, Level, Notice, Report, Verdict
 from . import verifiers
 from .ca_files import CaFiles, Keeper
 from .family import Family, list_shown
-from .run import Run, join_names
+from .run import Run
 from .signing import describe
 from .user_report import list_restarts
 from .users import Handling, Kind, User

@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from ...base.text import join_names
 from ...report.model import Report
 from ..users.follow import apply_edit
 from ..users.found import Listener
@@ -103,9 +104,3 @@ class Run:
         edits = [files.build_edit(file, removes_old=removes_old) for file in files.select(Keeper.THIS_RUN)]
         changes = [apply_edit(edit, check_mode=self.check_mode) for edit in edits]
         return any(changes)
-
-
-def join_names(names: Sequence[str], limit: int = 4) -> str:
-    """Return the first names, and the number of the others."""
-    more = f" and {len(names) - limit} more" if len(names) > limit else ""
-    return ", ".join(names[:limit]) + more

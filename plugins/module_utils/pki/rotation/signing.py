@@ -11,6 +11,7 @@ from enum import Enum
 from functools import partial
 
 from ...base.errors import CaError
+from ...base.text import join_names
 from ...report.model import Fix, Level, Report
 from ...report.model import Verdict as Headline
 from ..endpoints import Endpoint
@@ -20,7 +21,7 @@ from . import hosts, intermediates, servers
 from .answers import TIMEOUT
 from .ca_files import CaFiles, Keeper
 from .family import Family, is_root
-from .run import Run, join_names
+from .run import Run
 from .trial_certificates import Pairs, check_roles, issue_pairs
 from .user_report import offer_files
 from .verifiers import Finding, Proof, Server, Verdict

@@ -9,12 +9,12 @@ import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
 
-from ...base.text import count
+from ...base.text import count, join_names
 from ...report.model import Fix, Level, Notice, Report, Section, Table, Verdict
 from ..users import files, listeners
 from .ca_files import CaFiles, Keeper
 from .issued import Issued
-from .run import Run, join_names
+from .run import Run
 from .state import ISSUED, Rotation
 from .users import Handling, Kind, Remedy, User
 

@@ -9,6 +9,7 @@ import shlex
 from collections.abc import Iterator, Mapping
 
 from ...base.errors import VaultError, VaultPermissionError
+from ...base.text import join_names
 from ...base.times import format_time
 from ...pki.health.crls import CrlDeadline
 from ...pki.health.defects import Defect, Problem
@@ -160,8 +161,7 @@ def _report_crl(estate: Estate, crl: CrlDeadline) -> Finding:
 
 def _describe_unread(unread: Mapping[str, VaultError]) -> str:
     names = ["the namespaces" if mount == "*" else mount for mount in unread]
-    more = f" and {len(names) - _MAX_NAMED} more" if len(names) > _MAX_NAMED else ""
     error = next(iter(unread.values()))
     is_denied = isinstance(error, VaultPermissionError)
     reason = "Permission denied. See docs/reference/assessment.md#permissions." if is_denied else str(error)
-    return f"Cannot read the PKI in {', '.join(names[:_MAX_NAMED])}{more}. {reason}"
+    return f"Cannot read the PKI in {join_names(names, _MAX_NAMED)}. {reason}"

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ....base.errors import SecretsError
+from ....base.text import join_names
 from ....report.model import Fix
 from ..secrets_compare import ITEM_ERRORS, MISSING, UNREADABLE, WRITE, Difference
 from ..secrets_objects import POLICIES, Cluster, Collection
@@ -38,7 +39,8 @@ def compare(snapshot: Cluster, source: Collection, live: Cluster, target: Collec
         yield Difference(path, ALIASES, UNREADABLE, f"the aliases of its entities and groups: {error}")
         return
     if missing:
-        detail = f"lost with the old accessor; this connects {_name([one.old['name'] for one in missing])} again"
+        names = join_names([one.old["name"] for one in missing], _MAX_NAMED)
+        detail = f"lost with the old accessor; this connects {names} again"
         result = Difference(path, ALIASES, MISSING, f"{detail} with their entities and groups", WRITE)
         yield result._replace(grants_access=True, seen="absent", source=source, target=target)
 
@@ -55,7 +57,7 @@ def restore(snapshot: Cluster, source: Collection, live: Cluster, target: Collec
             body["custom_metadata"] = old["custom_metadata"]
         live.write(f"identity/{owner}-alias/id/{live_id}" if live_id else f"identity/{owner}-alias", body)
     if left := [one.old["name"] for one in _iter_missing(snapshot, source, live, target)]:
-        raise SecretsError(f"The live cluster has accepted, but does not list, the aliases {_name(left)}.")
+        raise SecretsError(f"The live cluster has accepted, but does not list, the aliases {join_names(left)}.")
     return Outcome(RESTORED if missing else UNCHANGED, todo=Fix(describe_references(snapshot, source, live)))
 
 
@@ -69,7 +71,8 @@ def describe_references(snapshot: Cluster, source: Collection, live: Cluster) ->
         return f"Search the policies and the MFA enforcements for its old accessor {accessor}. {error}"
     if not naming:
         return ""
-    return f"These name its old accessor {accessor}, and do not apply until you put in the new one: {_name(naming)}."
+    names = join_names(naming, _MAX_NAMED)
+    return f"These name its old accessor {accessor}, and do not apply until you put in the new one: {names}."
 
 
 def _iter_missing(snapshot: Cluster, source: Collection, live: Cluster, target: Collection) -> Iterator[_Alias]:
@@ -95,8 +98,3 @@ def _list_aliases(cluster: Cluster, owner: str, accessor: str) -> list[dict[str,
 def _read_accessor(cluster: Cluster, mount: Collection) -> str:
     methods = cluster.read("sys/auth", schema={str: {"accessor": str}}) or {}
     return str(methods.get(mount.path.removeprefix("auth/"), {}).get("accessor") or "")
-
-
-def _name(names: list[str]) -> str:
-    rest = len(names) - _MAX_NAMED
-    return ", ".join(names[:_MAX_NAMED]) + (f" and {rest} more" if rest > 0 else "")

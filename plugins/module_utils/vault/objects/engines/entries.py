@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from ....base.text import join_names
 from ..secrets_objects import Collection
 from .sides import OpenStorage
 
@@ -60,9 +61,8 @@ def describe_losses(snapshot: OpenStorage, mount: Collection) -> list[str]:
         if not known:
             unknown.append(entry)
     if unknown:
-        rest = f" and {len(unknown) - _MAX_NAMED} more" if len(unknown) > _MAX_NAMED else ""
         sentences.append(
-            f"Its stored entries {', '.join(unknown[:_MAX_NAMED])}{rest} do not return, because its API cannot both "
+            f"Its stored entries {join_names(unknown, _MAX_NAMED)} do not return, because its API cannot both "
             "read and write them. What depends on them fails until you set it up again, or recover the whole cluster."
         )
     return list(dict.fromkeys(sentences))
