@@ -139,7 +139,7 @@ def host(tmp_path_factory):
 def test_a_fault_that_would_seal_the_server_is_refused(host, target):
     rehearsal = host.call("would_inject", target)
     assert "Shamir" in str(rehearsal)
-    assert "firewall" in rehearsal
+    assert "type unreachable" in rehearsal
     assert host.call("inject", target, 600, 30) == rehearsal
     assert host.status(SHAMIR_PORT) == 200
 
