@@ -8,7 +8,9 @@ import re
 from hvac.exceptions import VaultError
 
 # A random value there could make the server contact an outside system, or is no setting.
-_UNTOUCHED = re.compile(r"url|uri$|host|resolver|server|plugin|verify_connection|^generate$|rotation|^(role_)?name$")
+_UNTOUCHED = re.compile(
+    r"url|uri$|host|resolver|server|plugin|verify_connection|^generate$|rotation|^(role_)?name$|^password(_hash)?$"
+)
 _NAME = "random"
 
 

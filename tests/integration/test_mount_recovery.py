@@ -7,12 +7,14 @@ import base64
 import json
 import os
 import random
+import re
 import time
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import VaultApiError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.engines.plan import Plan
@@ -28,6 +30,7 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from integration import random_mounts
 from integration.test_snapshot_reader import connect
 from lab.playbook import make_origin, take_snapshot
+from lab.processes import wait_for
 from lab.restored import node_options
 from lab.seed import has_database
 
@@ -79,20 +82,34 @@ def fill_logins(live):
 
 
 def fill_random(origin, live):
-    """Return the paths of the mounts. The lab may have built Vault without some engines."""
+    """Return the objects of each mount. The lab may have built Vault without some engines."""
     live.write("sys/mounts/ca", {"type": "pki"})
     ca = live.write("ca/root/generate/internal", {"common_name": "CA", "key_type": "ec"})["certificate"]
     offered = live.read("sys/plugins/catalog")
-    generator, mounts, accepted = random.Random(SEED), [], 0  # noqa: S311 - test data
+    generator, mounts, accepted = random.Random(SEED), {}, 0  # noqa: S311 - test data
     for (mount, kind), objects in random_mounts.list_objects(ca, PUBLIC_KEY).items():
         is_offered = kind in offered["auth" if mount.startswith("auth/") else "secret"]
         if is_offered or (kind == "database" and has_database(origin.cluster)):
             live.write(get_key(mount), {"type": kind})
             accepted += random_mounts.fill(origin.cluster.client(), mount, objects, generator)
-            mounts.append(mount)
+            mounts[mount] = objects
     assert accepted > 10 * len(mounts)
     live.write("auth/r-approle/role/random/secret-id", {})
     return mounts
+
+
+def fill_strict(live):
+    live.write("sys/mounts/strict", {"type": "kv", "options": {"version": "2"}})
+    wait_for("the mount has upgraded its storage", lambda: is_ready(live, "strict/config"))
+    live.write("strict/data/app", {"data": {"a": "b"}})
+    live.write("strict/metadata/app", {"custom_metadata": {"owner": "team"}})
+    live.write("strict/config", {"metadata_cas_required": True})
+
+
+def is_ready(live, path):
+    with suppress(VaultApiError):
+        return live.read(path)
+    return False
 
 
 @pytest.fixture(scope="module")
@@ -110,12 +127,13 @@ def world(lab, tmp_path_factory):
         )
         live.write("database/config/postgres", {"allowed_roles": ["*"]})
         live.write("database/static-roles/app", {"db_name": "postgres", "username": "static", "rotation_period": "24h"})
+    fill_strict(live)
     mounts = fill_random(origin, live)
     take_snapshot(origin.cluster, directory / "store")
     node = NodeOptions.from_options(node_options(lab, origin.cluster, directory / "work") | {"key_shares": origin.keys})
     stores = [open_store({"type": "filesystem", "path": str(directory / "store")})]
     job = single_secrets.Job(lambda: nullcontext(connect(origin)), stores, node, directory / "out", 0, {})
-    yield SimpleNamespace(origin=origin, live=live, job=job, mounts=mounts, has_logins=has_logins)
+    yield SimpleNamespace(origin=origin, live=live, job=job, mounts=list(mounts), objects=mounts, has_logins=has_logins)
     origin.cluster.stop()
 
 
@@ -173,16 +191,35 @@ def normalize(entries):
     }
 
 
-def test_random_mounts_return_with_equal_stored_entries(world, tmp_path):
-    before, _left = read_entries(world.job, world.mounts, world)
+def check_entries(world, directory):
+    """A new snapshot has the entries of the first one, and a further comparison offers nothing."""
+    before, left = read_entries(world.job, world.mounts, world)
+    take_snapshot(world.origin.cluster, directory)
+    after_job = replace(world.job, stores=[open_store({"type": "filesystem", "path": str(directory)})])
+    after, _left = read_entries(after_job, world.mounts, world)
+    assert normalize(after) == normalize(before), f"LAB_SEED={SEED}"
+    assert left == []
+
+
+def test_changed_random_mounts_return_with_equal_stored_entries(world, tmp_path):
+    generator = random.Random(SEED + 1)  # noqa: S311 - test data
+    for mount, objects in world.objects.items():
+        # An existing user keeps the password, and each write of it makes another hash.
+        changes = {"users/random": {}} if mount == "auth/r-userpass" else objects
+        random_mounts.fill(world.origin.cluster.client(), mount, changes, generator)
+    comparison = compare(world, *(f"{mount}/" for mount in world.mounts))
+    assert comparison["counts"]["changed"] >= len(world.mounts)
+    if "r-totp/keys/random" in comparison["grants"]:
+        assert "REPLACES THE LIVE KEY" in comparison["questions"]["r-totp/keys/random"]
+    restore(world, comparison)
+    check_entries(world, tmp_path)
+
+
+def test_deleted_random_mounts_return_with_equal_stored_entries(world, tmp_path):
     disable(world, *world.mounts)
     comparison = compare(world, *map(get_key, world.mounts))
     result = restore(world, comparison)
-    take_snapshot(world.origin.cluster, tmp_path)
-    after_job = replace(world.job, stores=[open_store({"type": "filesystem", "path": str(tmp_path)})])
-    after, _left = read_entries(after_job, world.mounts, world)
-    assert normalize(after) == normalize(before), f"LAB_SEED={SEED}"
-    assert read_entries(world.job, world.mounts, world)[1] == []
+    check_entries(world, tmp_path)
     # Each other entry is known to be bookkeeping.
     assert [note for note in comparison["limits"] if "Issuers" not in note] == [
         "auth/r-approle/: Its secret IDs do not return, so issue new ones to the clients."
@@ -226,6 +263,25 @@ def test_a_database_issues_credentials_again_and_rotates_nothing_unasked(world, 
     issued = world.live.read("database/creds/readonly")
     assert lab.postgres.query("SELECT 1", user=issued["username"], password=issued["password"]) == [["1"]]
     assert lab.postgres.query("SELECT 1", user="static", password=static) == [["1"]]
+
+
+@pytest.mark.usefixtures("logins")
+def test_an_overwritten_password_is_named_as_not_compared_and_returns_as_advised(world):
+    world.live.write(f"{ALICE}/password", {"password": "of-an-intruder"})
+    comparison = compare(world, ALICE, "auth/r-approle/role/random")
+    (limit,) = [note for note in comparison["limits"] if "NOT COMPARED" in note]
+    assert re.match("auth/people/users/: NOT COMPARED: password, .* delete the object", limit)
+    connect(world.origin).request("DELETE", ALICE)
+    restore(world, compare(world, ALICE))
+    assert log_in(world, "auth/people/login/alice", password=PASSWORD)
+
+
+def test_metadata_returns_to_a_mount_that_demands_check_and_set(world):
+    if "metadata_cas_required" not in world.live.read("strict/config"):
+        pytest.skip("Only OpenBao has check-and-set for metadata.")
+    connect(world.origin).request("DELETE", "strict/metadata/app")
+    restore(world, compare(world, "strict/app"))
+    assert world.live.read("strict/metadata/app")["custom_metadata"] == {"owner": "team"}
 
 
 def test_a_changed_setting_is_found_and_other_objects_are_named(world):

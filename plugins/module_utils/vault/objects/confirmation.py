@@ -31,7 +31,7 @@ def format_question(difference: Difference) -> str:
         doubt = f"({difference.detail}) may have been destroyed on purpose"
     else:
         doubt = "may grant access that was withdrawn on purpose"
-    if difference.source and difference.source.directory and (effect := describe_effect(difference.source)):
+    if effect := describe_effect(difference):
         doubt += f", and {effect}"
     return f"{difference.path} {doubt}. To restore it, type yes"
 

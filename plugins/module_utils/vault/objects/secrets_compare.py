@@ -168,7 +168,7 @@ def compare_pair(old: Side, new: Side, selection: Selection, collections: Pair) 
     names = _iter_names(sides, selection, prefix)
     with ThreadPoolExecutor(THREADS) as pool:
         while batch := list(islice(names, _BATCH)):
-            yield from filter(None, pool.map(partial(_compare_object, old, new, source, target), batch))
+            yield from filter(None, pool.map(partial(compare_object, old, new, source, target), batch))
 
 
 def _iter_names(
@@ -231,9 +231,10 @@ def walk(
             yield directory + name
 
 
-def _compare_object(
+def compare_object(
     old: Side, new: Side, source: Optional[Collection], target: Optional[Collection], name: str | Difference
 ) -> Optional[Difference]:
+    """Return the result for a name from `walk`, or None if neither side has that object."""
     if isinstance(name, Difference):
         return name
     kind, prefix = (target or source or secrets_objects.POLICIES)[:2]

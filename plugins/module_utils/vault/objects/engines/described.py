@@ -9,13 +9,13 @@ import base64
 import os
 import re
 import shlex
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ....base.errors import SecretsError
 from ....report.model import Fix
-from ..secrets_compare import Difference
-from ..secrets_objects import PKI_ROLE, SETTINGS, Cluster, Collection, State, describe
+from ..secrets_compare import SAME, Difference, compare_object
+from ..secrets_objects import PKI_ROLE, ROLE, SETTINGS, Cluster, Collection, State, describe
 from ..secrets_write_back import KeepCopy, Outcome, replace_object
 from . import entries
 from .sides import OpenStorage
@@ -35,13 +35,50 @@ class Content(NamedTuple):
     todo: Fix
 
 
-def describe_effect(collection: Collection) -> str:
-    """Return what a write may do outside of the cluster, or ""."""
+def describe_effect(difference: Difference) -> str:
+    """Return what a write may do that no copy can undo, or ""."""
+    collection = difference.source
+    if collection is None or not collection.directory:
+        return ""
+    if collection.type == "totp" and difference.seen != "absent":
+        return "WRITING IT REPLACES THE LIVE KEY, which no read returns"
     if collection.type == "database" and collection.directory.startswith("static"):
         return "WRITING IT ROTATES THE PASSWORD in the database"
     if collection.type not in (_TESTED_AUTH if collection.is_auth else _TESTED_ENGINES):
         return f"{collection.type} is not tested, so WRITING IT MAY CHANGE AN OUTSIDE SYSTEM"
     return ""
+
+
+def compare_role_id(
+    snapshot: Cluster, live: Cluster, source: Collection, target: Collection, name: str
+) -> Iterator[Difference]:
+    """Yield a result if an AppRole has another role ID. A read of the role does not return that ID."""
+    if source.type != "approle" or source.kind != ROLE:
+        return
+    result = compare_object(snapshot, live, source, target, f"{name}/role-id")
+    if result is None or result.status == SAME:
+        return
+    if result.action:
+        result = result._replace(detail="has another role ID; if the role was created again, issue new secret IDs too")
+    yield result._replace(is_described=True)
+
+
+def describe_uncompared(snapshot: Cluster, source: Collection, name: str) -> str:
+    """Return what ``same`` leaves out for an object with a secret that no read returns, or "". Raises CustodesError."""
+    data = snapshot.read(source.get_api_path(name)) or {}
+    unread = snapshot.read_description(source).get_fields(source.directory) - data.keys()
+    secrets = _list_secrets(unread, has_details=_DETAILS in data)
+    if not secrets:
+        return ""
+    step = "change another field of this setting" if source.kind in SETTINGS else "delete the object"
+    return (
+        f"NOT COMPARED: {', '.join(secrets)}, because no read returns a secret. If one was overwritten, {step}, and "
+        "run this again."
+    )
+
+
+def _list_secrets(unread: frozenset[str], *, has_details: bool) -> list[str]:
+    return sorted({*filter(_SECRET.search, unread), *(["password"] if has_details else [])})
 
 
 def restore(
@@ -66,8 +103,9 @@ def read_content(snapshot: Cluster, source: Collection, name: str, live_path: st
         body.update({field: [] for field, value in data.items() if value == []})
     if "verify_connection" in fields:
         body["verify_connection"] = False
-    # An update of a role keeps its secrets, which may be newer. A write of a setting can replace all fields.
-    if not is_new and source.kind not in SETTINGS:
+    # An update of a role keeps its secrets, which may be newer.
+    replaces_all_fields = is_new or source.kind in SETTINGS or source.type == "totp"
+    if not replaces_all_fields:
         return Content(state, body, Fix())
     entry = entries.read_object(snapshot, source, name) if isinstance(snapshot, OpenStorage) else None
     quoted = shlex.quote(live_path)
@@ -94,7 +132,7 @@ def _add_secrets(
     body: dict[str, Any], entry: Mapping[str, Any] | None, unread: frozenset[str], *, has_details: bool
 ) -> Fix:
     if entry is None:
-        secrets = sorted({*filter(_SECRET.search, unread), *(["password"] if has_details else [])})
+        secrets = _list_secrets(unread, has_details=has_details)
         advice = f"Its secrets return only with the key shares. If it had any of these, set them: {', '.join(secrets)}."
         return Fix(advice) if secrets else Fix()
     # A stored number can have another unit than the API. The skew of a TOTP key has none.

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Optional
 
 from ....base.errors import SecretsError
@@ -133,10 +134,28 @@ class Plan:
         pairs, failures = secrets_compare.pair_collections(self._snapshot, live, self._selection)
         yield from (failure._replace(is_described=True) for failure in failures)
         for pair in self._redirect(pairs):
-            results = secrets_compare.compare_pair(self._snapshot, live, self._selection, pair)
-            yield from (
-                self._mark(result, [one for one in pair if one]) for result in results if self._counts(result, pair)
-            )
+            yield from self._compare_pair(live, pair)
+
+    def _compare_pair(self, live: _WithPlanned, pair: secrets_compare.Pair) -> Iterator[Difference]:
+        source, target = pair
+        intact = ""
+        for result in secrets_compare.compare_pair(self._snapshot, live, self._selection, pair):
+            if not self._counts(result, pair):
+                continue
+            yield self._mark(result, [one for one in pair if one])
+            if result.status == SAME:
+                intact = intact or result.path
+            if source and target and result.status in (SAME, CHANGED):
+                name = result.path.removeprefix(target.path)
+                yield from described.compare_role_id(self._snapshot, self._live, source, target, name)
+        if intact and source and target and source.kind in (ROLE, *SETTINGS):
+            self._note_secret(source, target, intact.removeprefix(target.path))
+
+    def _note_secret(self, source: Collection, target: Collection, name: str) -> None:
+        """The objects of a directory have the same fields, so one of them stands for all."""
+        with suppress(SecretsError, *ITEM_ERRORS):
+            if limit := described.describe_uncompared(self._snapshot, source, name):
+                self.notes.append(f"{target.path}: {limit}")
 
     def _counts(self, result: Difference, pair: secrets_compare.Pair) -> bool:
         """An intact setting must not hide that the paths match no secret or role."""
@@ -150,7 +169,7 @@ class Plan:
         name = result.path.removeprefix(sides[-1].path)
         is_named = not result.action or any(self._named.matches(side.path + name) for side in sides)
         marked = result._replace(is_described=not is_named or self._needs_description(sides[-1]))
-        effect = described.describe_effect(sides[0]) if result.action and sides[0].directory else ""
+        effect = described.describe_effect(result) if result.action else ""
         return marked._replace(detail=f"{result.detail}; {effect}") if effect else marked
 
     def _needs_description(self, collection: Collection) -> bool:
@@ -185,7 +204,10 @@ class Plan:
         sources = {source.uuid: source for source in self._pairs}
         for old, new in pairs:
             if old is None or old.uuid not in sources:
-                yield old, new
+                # Such a setting returns with its mount, and the note about the keys says why that mount does not.
+                needs_keys = old is not None and old.kind in SETTINGS and old.type in ENGINES and bool(self._no_keys)
+                if new or not needs_keys:
+                    yield old, new
                 continue
             source = sources[old.uuid]
             target = self._pairs[source]
