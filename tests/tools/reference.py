@@ -16,9 +16,6 @@ from pathlib import Path
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import privileges
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.known_listeners import (
-    KNOWN_LISTENERS,
-)
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.locations import (
     TEMPORARY_DIRECTORIES,
 )
@@ -98,15 +95,6 @@ def places() -> str:
     return "\n".join(rows) + "\n"
 
 
-def listeners() -> str:
-    """Return the table of the packaged programs that may listen."""
-    rows = ["| executable | packages | ports |", "| --- | --- | --- |"]
-    for line in KNOWN_LISTENERS.strip().splitlines():
-        cells = [" ".join(f"`{item}`" for item in column.split(",")) for column in line.split()]
-        rows.append(f"| {' | '.join(cells)} |")
-    return "\n".join(rows) + "\n"
-
-
 def _coverage_row(technique: str) -> str:
     """Return the table row of a technique, with its rules and the variants that no rule reports."""
     variants = [attack for attack in ATTACKS if attack.technique == technique]
@@ -177,7 +165,7 @@ def regenerate(path: Path) -> str:
         playbook_variables,
         synonyms,
     ]
-    tables += [needs, listeners, stored_formats, *field_tables.TABLES, *metric_tables.TABLES.values()]
+    tables += [needs, stored_formats, *field_tables.TABLES, *metric_tables.TABLES.values()]
     generators = {table.__name__: table for table in tables}
     return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
