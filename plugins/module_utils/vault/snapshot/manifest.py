@@ -93,7 +93,7 @@ class Manifest(TypedDict, total=False):
     site: str | None
     """With a second site: the agent's site."""
     site_generation: int | None
-    """With a second site: the generation of the agent's site record."""
+    """(Internal) With a second site: the generation of the agent's site record."""
     rpo_seconds: int | None
     """The backup's recovery point objective, if it has one."""
     sha256: str | None
@@ -111,34 +111,34 @@ class Manifest(TypedDict, total=False):
     docs/guides/backups.md#escrow-survive-the-loss-of-the-kms-key.
     """
     former_names: object
-    """Names of the clusters that this one has replaced, as confirmed by a recovery or with ``--accept-flagged``.
-    ``escrow_of`` repeats them, and the ``cluster_name`` of its source. See
+    """(Internal) Names of the clusters that this one has replaced, as confirmed by a recovery or with
+    ``--accept-flagged``. ``escrow_of`` repeats them, and the ``cluster_name`` of its source. See
     docs/reference/snapshot-stores.md#several-clusters-in-one-store.
     """
     copies: object
-    """The newest snapshot of each copy that would otherwise look like a predecessor."""
+    """(Internal) The newest snapshot of each copy that would otherwise look like a predecessor."""
     since: object
-    """If a copy shares the store: the Unix time of this cluster's first known snapshot."""
+    """(Internal) If a copy shares the store: the Unix time of this cluster's first known snapshot."""
     restored_at: object
-    """Unix time of the last recovery that the agent's host knows of. See
+    """(Internal) Unix time of the last recovery that the agent's host knows of. See
     docs/reference/backup-rules.md#after-a-recovery.
     """
     answered_at: object
-    """Time at which the leader began to send the snapshot, rounded up to the millisecond. The snapshot has no later
-    write.
+    """(Internal) Time at which the leader began to send the snapshot, rounded up to the millisecond. The snapshot has
+    no later write.
     """
     abandoned: object
     """The kept snapshots of abandoned histories, each with the Unix time at which its 30 days began. See
     docs/reference/backup-rules.md#abandoned-histories.
     """
     follows: object
-    """Snapshots that were already stored, although their date is later. While that date is in the future, they count as
-    older.
+    """(Internal) Snapshots that were already stored, although their date is later. While that date is in the future,
+    they count as older.
     """
     recipients: object
     """(Internal) Hash of the age recipients of a configuration snapshot or a saved program."""
     replayed_to: object
-    """Only beside a downloaded file that includes the archived log: the end of that log."""
+    """(Internal) Only beside a downloaded file that includes the archived log: the end of that log."""
     state_size: object
     """Bytes of the uncompressed database."""
     age: str

@@ -87,19 +87,19 @@ class Passport(TypedDict):
     rotate``.
     """
     key_check: str
-    """Value that the recovery uses to check whether the Shamir key shares are correct. It does not contain any key
-    material.
+    """(Internal) Value that the recovery uses to check whether the Shamir key shares are correct. It does not contain
+    any key material.
     """
     recovery_key_mark: str
-    """Hash of the encrypted recovery key. It also changes with the seal key. ``escrow_of`` repeats it for the source of
-    an escrow snapshot.
+    """(Internal) Hash of the encrypted recovery key. It also changes with the seal key. ``escrow_of`` repeats it for
+    the source of an escrow snapshot.
     """
     root_key_mark: str
-    """The same as ``recovery_key_mark``, for the root key."""
+    """(Internal) The same as ``recovery_key_mark``, for the root key."""
     cluster_mark: str
-    """Hash of an encrypted entry that is the same in all snapshots of a cluster."""
+    """(Internal) Hash of an encrypted entry that is the same in all snapshots of a cluster."""
     leader_mark: str
-    """Hash of the leader's encrypted record, which changes after an election and after a restore."""
+    """(Internal) Hash of the leader's encrypted record, which changes after an election and after a restore."""
     product: str
     """``Vault`` or ``OpenBao``, by the layout of the mount table. A snapshot of OpenBao 2.0 has Vault's layout, and
     needs a manifest.
