@@ -21,7 +21,7 @@ class Row(NamedTuple):
     data: str
     file: str
     constant: str = ""
-    field: str = "`format`"
+    field: str = ""
     is_read: bool = True
     retired: int = 0
 
@@ -41,11 +41,12 @@ def _render_row(row: Row) -> str:
     all_versions = ", ".join(str(version) for version in range(1, newest + 1))
     read = all_versions if row.is_read else "none"
     written = "none" if row.retired else str(newest)
-    return f"| {row.data} | {row.file} | {row.field} | {read} | {written} |"
+    file = f"{row.file} (version: {row.field})" if row.field else row.file
+    return f"| {row.data} | {file} | {read} | {written} |"
 
 
 def stored_formats() -> str:
     """Return the table of the stored formats."""
-    rows = ["| data | file | version field | versions read | version written |", "| --- | --- | --- | --- | --- |"]
+    rows = ["| data | file | versions read | version written |", "| --- | --- | --- | --- |"]
     rows += [_render_row(row) for row in read_rows()]
     return "\n".join(rows) + "\n"
