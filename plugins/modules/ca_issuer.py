@@ -32,6 +32,12 @@ attributes:
     support: none
   idempotent:
     support: full
+notes:
+  - In SPIRE, the module does not wait for banned or expired agents. It does not rotate JWT keys, or retire an authority
+    that an upstream authority signed.
+  - The module waits 15 seconds after the last renewal, so wait yourself if your SPIRE agents have a longer
+    C(sync_interval). If you have shortened the TTLs, also wait until the older SVIDs have expired.
+  - Rotate SPIRE servers that share a datastore one by one.
 options:
   provider:
     description:
@@ -101,13 +107,14 @@ options:
         is not tainted has signed each of these SVIDs.
       - For every SPIFFE ID that none of them presents, the module waits for the TTL of its SVIDs. This includes the ID
         of the SPIRE server. List either all instances of a SPIFFE ID or none.
+      - A workload that requires a client certificate must support TLS 1.3.
     type: list
     elements: str
     default: []
   spire_checked_peers:
     description:
       - Federated trust domains, and SPIFFE IDs of downstream servers, that you have checked. The module cannot ask
-        these servers.
+        these servers. Check them and their agents with C(spire-server bundle list) or C(spire-server bundle show).
       - O(state=active) fails unless all of them are listed as having the new root. O(state=retired) fails unless all
         downstream servers are listed as no longer using the old authority.
     type: list

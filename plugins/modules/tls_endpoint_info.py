@@ -28,6 +28,13 @@ attributes:
 requirements:
   - cryptography >= 42
   - pyOpenSSL >= 23
+notes:
+  - The module finds a server's second certificate (RSA or ECDSA) with a second handshake, which needs TLS 1.2 and which
+    the server may log as failed.
+  - For a server with STARTTLS, or with two certificates and only TLS 1.3, verify its certificate files with O(files)
+    instead.
+  - The module does not check C(nsCertType), or the strength of algorithms that C(cryptography) does not know. Its
+    verdicts are not tested against Java or browsers.
 options:
   endpoints:
     description:
