@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import name_runbook
-from lab.attacks import ATTACKS
+from lab.attacks import ATTACKS, Attack
 from lab.situations import SITUATIONS
 from tools import declared_alerts, defaults, field_tables, metric_tables
 from tools.checkout import ROOT, find_plugins
@@ -95,27 +95,35 @@ def places() -> str:
     return "\n".join(rows) + "\n"
 
 
-def _coverage_row(technique: str) -> str:
-    """Return the table row of a technique, with its rules and the variants that no rule reports."""
-    variants = [attack for attack in ATTACKS if attack.technique == technique]
+def _count_reported(variants: list[Attack]) -> str:
+    """Return how many of the variants are reported, and how many of those need the daily sweep."""
     reported = [attack for attack in variants if attack.rule]
     count = f"{len(reported)} of {len(variants)}"
     after_sweep = sum(attack.scan == "sweep" for attack in reported)
     if after_sweep:
         count += f" ({after_sweep} after the daily sweep)"
-    names = sorted({f"`{attack.rule}`" for attack in reported})
-    missed = [f"**{attack.variant}.** {attack.out_of_scope}" for attack in variants if not attack.rule]
-    return f"| {technique} | {count} | {', '.join(names)} | {' '.join(missed)} |"
+    return count
 
 
 def coverage() -> str:
-    """Return the table of the attack techniques."""
+    """Return a table of the techniques with a missed or a late variant, and a list of the others."""
+    rows = ["| technique | variants reported | not detected, and why |", "| --- | --- | --- |"]
+    complete = []
+    for technique in dict.fromkeys(attack.technique for attack in ATTACKS):
+        variants = [attack for attack in ATTACKS if attack.technique == technique]
+        missed = [f"**{attack.variant}.** {attack.out_of_scope}" for attack in variants if not attack.rule]
+        needs_sweep = any(attack.scan == "sweep" for attack in variants)
+        if missed or needs_sweep:
+            rows.append(f"| {technique} | {_count_reported(variants)} | {' '.join(missed)} |")
+        else:
+            complete.append(technique)
     reported = sum(bool(attack.rule) for attack in ATTACKS)
-    rows = [f"Of {len(ATTACKS)} variants, {reported} are reported, and {len(ATTACKS) - reported} are out of scope.", ""]
-    rows += ["| technique | variants reported | rules | not detected, and why |", "| --- | --- | --- | --- |"]
-    techniques = dict.fromkeys(attack.technique for attack in ATTACKS)
-    rows += [_coverage_row(technique) for technique in techniques]
-    return "\n".join(rows) + "\n"
+    parts = [
+        f"Of {len(ATTACKS)} variants, {reported} are reported, and {len(ATTACKS) - reported} are out of scope.",
+        "\n".join(rows),
+        f"The scan reports every tested variant of these techniques: {', '.join(complete)}.",
+    ]
+    return "\n\n".join(parts) + "\n"
 
 
 def alerts() -> str:
