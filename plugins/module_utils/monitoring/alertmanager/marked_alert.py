@@ -1,7 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Choose a test alert that takes the operator's own routes to a receiver, and that disturbs no real alert."""
+"""Choose a test alert that takes the operator's own routes to a receiver, and that disturbs no real alert.
+
+The test alert must neither share a group with a real alert nor inhibit one. It therefore has the test's ID, which no
+real alert has, in one label of the route's ``group_by``, and in one label of ``equal`` of each inhibit rule whose
+source matches it.
+"""
 
 from __future__ import annotations
 

@@ -77,7 +77,10 @@ def iter_abandoned(
 
 
 def _continues(new: Manifest, last: Manifest) -> bool:
-    """Return whether nothing suggests a restore or a failover between two snapshots."""
+    """Return whether nothing suggests a restore or a failover between two snapshots.
+
+    A false sign only keeps a state longer.
+    """
     after, before = identify(new), identify(last)
     was_recovered = before.taken_at.timestamp() < after.restored_at
     has_moved = relate(before, after) is not Relation.SAME or before.site_generation != after.site_generation
