@@ -8,7 +8,7 @@ minor_changes:
     recover_vault_secrets - without a snapshot or a time, find the last state that has a deleted object, and say when it vanished.
     ``vault_secrets_paths`` accepts commas between paths.
 bugfixes:
-  - recover_vault_secrets - an AppRole with another role ID no longer counts as ``same``, and the table says which passwords it cannot compare.
+  - recover_vault_secrets - a revoked or disabled issuer, a moved mount and an AppRole with another role ID no longer count as ``same``.
   - recover_vault_secrets - a role in an auth method that was enabled again returns with the method's configuration and aliases. No login worked.
   - recover_vault_secrets - restore the settings of a PKI mount without ``aia_path``, and the metadata in a KV mount of OpenBao with ``metadata_cas_required``.
   - >-

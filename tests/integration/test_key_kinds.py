@@ -18,7 +18,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import NEWEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects import single_secrets
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.engines import pki, transit
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.engines import (
+    pki,
+    revocations,
+    transit,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.engines.sides import Mounts
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_compare import Selection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.objects.secrets_objects import (
@@ -292,8 +296,10 @@ def test_a_revoked_intermediate_stays_revoked_and_lets_its_root_return(world, or
     assert sum(issuer["revoked"] for issuer in issuers) == order.count("child")
 
 
-def test_many_revocations_do_not_each_rebuild_the_crl(world):
-    mounts, deferred = empty_mount(world, "many"), []
+def test_many_revocations_do_not_each_rebuild_the_crl(world, monkeypatch):
+    monkeypatch.setattr(revocations, "_PROGRESS_STEP", MANY)
+    progress, deferred = [], []
+    mounts = empty_mount(world, "many")._replace(show_progress=progress.append)
     # The server refuses auto_rebuild with this expiry and the default grace period.
     world.live.write("many/config/crl", {"expiry": "2h", "auto_rebuild_grace_period": "13h"})
     before = world.live.read("many/config/crl")
@@ -304,6 +310,7 @@ def test_many_revocations_do_not_each_rebuild_the_crl(world):
 
     pki.restore(mounts._replace(live=Watched(world.client, watch)), f"issuer/{world.many.root}")
     assert deferred == [True] * MANY
+    assert progress == [f"many/: revoked {MANY} of {MANY} certificates again."]
     assert world.live.read("many/config/crl") == before
     assert read_revoked(world.live, "many", "root") == world.many.revoked
 

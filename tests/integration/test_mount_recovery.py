@@ -84,7 +84,9 @@ def fill_logins(live):
 def fill_random(origin, live):
     """Return the objects of each mount. The lab may have built Vault without some engines."""
     live.write("sys/mounts/ca", {"type": "pki"})
-    ca = live.write("ca/root/generate/internal", {"common_name": "CA", "key_type": "ec"})["certificate"]
+    root = {"common_name": "CA", "key_type": "ec", "issuer_name": "root"}
+    ca = live.write("ca/root/generate/internal", root)["certificate"]
+    live.write("ca/roles/any", {"allow_any_name": True, "key_type": "ec", "ttl": "1h"})
     offered = live.read("sys/plugins/catalog")
     generator, mounts, accepted = random.Random(SEED), {}, 0  # noqa: S311 - test data
     for (mount, kind), objects in random_mounts.list_objects(ca, PUBLIC_KEY).items():
@@ -98,7 +100,12 @@ def fill_random(origin, live):
     return mounts
 
 
-def fill_strict(live):
+def fill_others(live):
+    live.write("sys/mounts/old", {"type": "kv"})
+    live.write("old/a", {"a": "b"})
+    live.write("sys/auth/fixed", {"type": "approle"})
+    live.write("auth/fixed/role/app", {"role_id": "fixed", "token_ttl": 60})
+    live.write("auth/fixed/role/app/secret-id", {})
     live.write("sys/mounts/strict", {"type": "kv", "options": {"version": "2"}})
     wait_for("the mount has upgraded its storage", lambda: is_ready(live, "strict/config"))
     live.write("strict/data/app", {"data": {"a": "b"}})
@@ -127,7 +134,7 @@ def world(lab, tmp_path_factory):
         )
         live.write("database/config/postgres", {"allowed_roles": ["*"]})
         live.write("database/static-roles/app", {"db_name": "postgres", "username": "static", "rotation_period": "24h"})
-    fill_strict(live)
+    fill_others(live)
     mounts = fill_random(origin, live)
     take_snapshot(origin.cluster, directory / "store")
     node = NodeOptions.from_options(node_options(lab, origin.cluster, directory / "work") | {"key_shares": origin.keys})
@@ -282,6 +289,45 @@ def test_metadata_returns_to_a_mount_that_demands_check_and_set(world):
     connect(world.origin).request("DELETE", "strict/metadata/app")
     restore(world, compare(world, "strict/app"))
     assert world.live.read("strict/metadata/app")["custom_metadata"] == {"owner": "team"}
+
+
+def list_details(comparison):
+    return {one["path"]: one["detail"] for one in comparison["differences"]}
+
+
+@pytest.mark.extra
+def test_a_disabled_issuer_issues_again_and_a_revoked_one_is_reported(world):
+    world.live.write("ca/issuer/default", {"issuer_name": "root", "usage": "read-only,crl-signing"})
+    restore(world, compare(world, "ca/issuer/root"))
+    assert world.live.write("ca/issue/any", {"common_name": "web"})["certificate"]
+    world.live.write("ca/issuer/root/revoke", {})
+    comparison = compare(world, "ca/")
+    assert [detail for detail in list_details(comparison).values() if "was revoked" in detail]
+    assert comparison["unrestorable"] == 1
+
+
+@pytest.mark.extra
+def test_a_moved_mount_is_reported_also_in_the_result(world):
+    world.live.write("sys/remount", {"from": "old", "to": "new"})
+    wait_for("the mount has moved", lambda: "new/" in world.live.read("sys/mounts"))
+    connect(world.origin).request("DELETE", "new/a")
+    comparison = compare(world, "old/a")
+    assert "was moved to new/" in list_details(comparison)["old/"]
+    result = restore(world, comparison)
+    assert result["unrestorable"] == ["old/"]
+    assert "1 restored, 1 not restorable" in " ".join(result["summary"])
+
+
+@pytest.mark.extra
+@pytest.mark.usefixtures("logins")
+def test_lost_secret_ids_and_a_deleted_entity_are_named(world):
+    role = "auth/fixed/role/app"
+    connect(world.origin).request("DELETE", role)
+    world.live.write(role, {"role_id": "fixed", "token_ttl": 60})
+    connect(world.origin).request("DELETE", "identity/entity/name/alice")
+    limits = " ".join(compare(world, role, "auth/people/")["limits"])
+    assert f"{role}: None of its secret IDs" in limits
+    assert "The entities or groups of alice were deleted" in limits
 
 
 def test_a_changed_setting_is_found_and_other_objects_are_named(world):

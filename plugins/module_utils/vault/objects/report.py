@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ...base.text import join_names
 from ...report.model import Cell, Fact, Fix, Level, Notice, RepeatedFix, Report, Section, Table, Verdict
 from .secrets_compare import MAX_LINES, NEWER, format_totals, list_omissions
 
@@ -47,14 +48,16 @@ def _describe_difference(one: Mapping[str, Any]) -> list[Cell]:
 
 def build_restore(result: Mapping[str, Any]) -> Report:
     """Return the report of a restore."""
-    rows, skipped = result["objects"], result["unconfirmed"]
+    rows, skipped, left = result["objects"], result["unconfirmed"], result.get("unrestorable", [])
     counts = Counter(row["result"] for row in rows)
-    counts += Counter({"not confirmed": len(skipped), "not tried": result["untried"]})
+    counts += Counter({"not confirmed": len(skipped), "not restorable": len(left), "not tried": result["untried"]})
     totals = ", ".join(f"{count} {outcome}" for outcome, count in counts.items())
     problems = [Notice(f"{row['path']}: {row['problem']}") for row in rows if row["problem"]]
     refusals = [Notice(f"Not restored, because not confirmed: {', '.join(skipped)}.", _CONFIRM)] if skipped else []
+    if left:
+        refusals.append(Notice(f"NOT RESTORED, for the reasons in the comparison: {join_names(left, 10)}."))
     next_steps = list(_list_next_steps(rows))
-    level = Level.DOUBTFUL if skipped or next_steps else Level.GOOD
+    level = Level.DOUBTFUL if refusals or next_steps else Level.GOOD
     copies = [Notice(f"The previous content of {row['path']} is in {row['copy']}.") for row in rows if row["copy"]]
     return Report(
         title="Restore of single objects",

@@ -252,7 +252,8 @@ def compare_object(
         else _compare_plain(prefix + name, kind, before, after)
     )
     if result.action and target is None:
-        return result._replace(action="", detail="no mount of this type and KV version has its path; enable one")
+        detail = "no mount of this type and KV version has its path; move any other mount away, and run this again"
+        return result._replace(action="", detail=detail)
     if source and target and source.path != target.path and result.status != SAME and source.type != "ssh":
         result = result._replace(detail=f"{result.detail}; its mount was moved from {source.path}")
     return (

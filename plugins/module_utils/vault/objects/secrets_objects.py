@@ -225,7 +225,8 @@ def describe(kind: str, data: Mapping[str, Any], now: float = 0) -> State:
     if kind == KV1:
         return {"value": hmac.digest(_DIGEST_KEY, json.dumps(data, sort_keys=True).encode(), "sha256").hex()}
     if kind == ISSUER:
-        return {"issuer_name": data.get("issuer_name")}
+        usage = sorted(str(data.get("usage") or "").split(","))
+        return {"issuer_name": data.get("issuer_name"), "usage": usage, "revoked": bool(data.get("revoked"))}
     if kind == POLICY:
         # OpenBao has further settings, such as an expiration.
         return {name: value for name, value in data.items() if value and name not in ("name", "version", "modified")}

@@ -241,10 +241,12 @@ def _replaces(difference: Difference) -> bool:
 def _load(path: Path) -> tuple[dict[str, Any], list[Difference]]:
     try:
         content = read_own_json(path)
-        rows = (row for row in content.pop("differences") if row["action"])
+        rows = content.pop("differences")
+        content["left"] = [row["path"] for row in rows if not row["action"] and row["status"] != secrets_compare.NEWER]
         return content, [
             Difference(**{**row, "source": Collection(*row["source"]), "target": Collection(*row["target"])})
             for row in rows
+            if row["action"]
         ]
     except (FileNotFoundError, LookupError, TypeError) as error:
         raise SecretsError(f"{path} is missing or invalid. Nothing was changed. Run the comparison first.") from error
@@ -311,7 +313,7 @@ def run_restore(
     rows = []
     compared = Request.named(comparison["snapshot"]["name"])
     with job.open_sides(compared, check, comparison["snapshot"].get("replay")) as sides:
-        writer = Writer(sides.snapshot, sides.live, keep_copy)
+        writer = Writer(sides.snapshot, sides.live, keep_copy, job.report)
         record("started", **identity, snapshot=comparison["snapshot"], objects=len(chosen), unconfirmed=skipped)
         for number, one in enumerate(chosen, 1):
             facts = {"path": one.path, "action": one.action, "version_before": one.live_version}
@@ -329,12 +331,13 @@ def run_restore(
             if is_fatal:
                 break
         record("finished")
-    return _summarize(rows, skipped, len(chosen) - len(rows), job.directory / RECORD)
+    omitted = {"unconfirmed": skipped, "unrestorable": comparison["left"], "untried": len(chosen) - len(rows)}
+    return _summarize(rows, omitted, job.directory / RECORD)
 
 
-def _summarize(rows: list[dict[str, Any]], skipped: list[str], untried: int, record: Path) -> dict[str, Any]:
+def _summarize(rows: list[dict[str, Any]], omitted: Mapping[str, Any], record: Path) -> dict[str, Any]:
     problems = [f"{row['path']}: {row['problem']}" for row in rows if row["problem"]]
-    result: dict[str, Any] = {"objects": rows, "unconfirmed": skipped, "untried": untried, "record_file": str(record)}
+    result: dict[str, Any] = {"objects": rows, **omitted, "record_file": str(record)}
     result["changed"] = bool(problems) or any(row["result"] == RESTORED for row in rows)
     report = build_restore(result)
     result["summary"] = [line.text for line in render_lines(report)]

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 from ....base.errors import SecretsError
@@ -40,7 +41,7 @@ def compare(snapshot: Cluster, source: Collection, live: Cluster, target: Collec
         return
     if missing:
         names = join_names([one.old["name"] for one in missing], _MAX_NAMED)
-        detail = f"lost with the old accessor; this connects {names} again"
+        detail = f"lost; this connects {names} again"
         result = Difference(path, ALIASES, MISSING, f"{detail} with their entities and groups", WRITE)
         yield result._replace(grants_access=True, seen="absent", source=source, target=target)
 
@@ -59,6 +60,23 @@ def restore(snapshot: Cluster, source: Collection, live: Cluster, target: Collec
     if left := [one.old["name"] for one in _iter_missing(snapshot, source, live, target)]:
         raise SecretsError(f"The live cluster has accepted, but does not list, the aliases {join_names(left)}.")
     return Outcome(RESTORED if missing else UNCHANGED, todo=Fix(describe_references(snapshot, source, live)))
+
+
+def describe_deleted_owners(snapshot: Cluster, source: Collection, live: Cluster) -> str:
+    """Return a sentence about the aliases whose entity or group was deleted, or ""."""
+    names = []
+    with suppress(*ITEM_ERRORS):  # `compare` reports the error.
+        accessor = _read_accessor(snapshot, source)
+        for owner in ("entity", "group"):
+            aliases = _list_aliases(snapshot, owner, accessor)
+            owners = live.list_keys(f"identity/{owner}/id") if aliases else {}
+            names += [alias["name"] for alias in aliases if alias["canonical_id"] not in owners]
+    if not names:
+        return ""
+    return (
+        f"The entities or groups of {join_names(names, _MAX_NAMED)} were deleted, and do not return. Their logins lack "
+        "the policies and memberships of those, until you create them again."
+    )
 
 
 def describe_references(snapshot: Cluster, source: Collection, live: Cluster) -> str:

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from ....base.errors import SecretsError
 from ....report.model import Fix
 from ..secrets_compare import SAME, Difference, compare_object
-from ..secrets_objects import PKI_ROLE, ROLE, SETTINGS, Cluster, Collection, State, describe
+from ..secrets_objects import PKI_ROLE, SETTINGS, Cluster, Collection, State, describe
 from ..secrets_write_back import KeepCopy, Outcome, replace_object
 from . import entries
 from .sides import OpenStorage
@@ -52,15 +52,24 @@ def describe_effect(difference: Difference) -> str:
 def compare_role_id(
     snapshot: Cluster, live: Cluster, source: Collection, target: Collection, name: str
 ) -> Iterator[Difference]:
-    """Yield a result if an AppRole has another role ID. A read of the role does not return that ID."""
-    if source.type != "approle" or source.kind != ROLE:
-        return
+    """Yield a result if an AppRole has another role ID."""
     result = compare_object(snapshot, live, source, target, f"{name}/role-id")
     if result is None or result.status == SAME:
         return
     if result.action:
-        result = result._replace(detail="has another role ID; if the role was created again, issue new secret IDs too")
+        result = result._replace(detail="has another role ID")
     yield result._replace(is_described=True)
+
+
+def describe_lost_secret_ids(snapshot: Cluster, old_path: str, live: Cluster, live_path: str) -> str:
+    """Return a sentence if an AppRole has none of its old secret IDs, or "". Raises VaultError."""
+    old = snapshot.list_keys(f"{old_path}/secret-id")
+    if not old or any(accessor in old for accessor in live.list_keys(f"{live_path}/secret-id")):
+        return ""
+    return (
+        "None of its secret IDs in the snapshot is valid now, and they do not return. If a client still has one, issue "
+        f"a new one at {live_path}/secret-id."
+    )
 
 
 def describe_uncompared(snapshot: Cluster, source: Collection, name: str) -> str:
@@ -73,7 +82,7 @@ def describe_uncompared(snapshot: Cluster, source: Collection, name: str) -> str
     step = "change another field of this setting" if source.kind in SETTINGS else "delete the object"
     return (
         f"NOT COMPARED: {', '.join(secrets)}, because no read returns a secret. If one was overwritten, {step}, and "
-        "run this again."
+        "run this again with a vault_secrets_snapshot from before that."
     )
 
 
@@ -105,6 +114,9 @@ def read_content(snapshot: Cluster, source: Collection, name: str, live_path: st
         body["verify_connection"] = False
     # An update of a role keeps its secrets, which may be newer.
     replaces_all_fields = is_new or source.kind in SETTINGS or source.type == "totp"
+    if source.type == "approle" and name.endswith("/role-id"):
+        command = f"vault write -f {shlex.quote(live_path.removesuffix('/role-id'))}/secret-id"
+        return Content(state, body, Fix("If the role was created again, issue new secret IDs too:", command))
     if not replaces_all_fields:
         return Content(state, body, Fix())
     entry = entries.read_object(snapshot, source, name) if isinstance(snapshot, OpenStorage) else None

@@ -70,6 +70,11 @@ class Issuers:
         has_members = all(one in self.pairs for one in chain)
         return [self.pairs[one] for one in chain] if is_waiting and has_members else []
 
+    def list_changed_settings(self, old_id: str) -> list[str]:
+        """Return the settings in which the live issuer of a pair differs."""
+        old, live = self.old[old_id], self.live[self.pairs[old_id]]
+        return [key for key in _ISSUER_SETTINGS if key in old and (old[key] or None) != (live.get(key) or None)]
+
     def select_revocations(self, old_ids: Iterable[str]) -> revocations.Scope:
         """Return the scope of the revocations that the CRLs of these issuers list."""
         old = {one: issuer["certificate"] for one, issuer in self.old.items()}
@@ -95,7 +100,8 @@ def compare(mounts: Mounts, selection: Selection) -> Iterator[Difference]:
 
     # Parents without a key come first, for the chains. Of the others, the first one becomes the default.
     order = sorted(issuers.old, key=lambda one: (bool(issuers.old[one].get("key_id")), one != default, one))
-    selected = [one for one in order if is_selected(f"issuer/{one}")]
+    names = {one: issuer.get("issuer_name") or one for one, issuer in issuers.old.items()}
+    selected = [one for one in order if is_selected(f"issuer/{one}") or is_selected(f"issuer/{names[one]}")]
     yield from (_compare_issuer(mounts, issuers, one) for one in selected)
     for one in sorted(issuers.live.keys() - issuers.pairs.values()):
         if is_selected(f"issuer/{one}"):
@@ -114,14 +120,26 @@ def _compare_issuer(mounts: Mounts, issuers: Issuers, old_id: str) -> Difference
     old, path = issuers.old[old_id], f"issuer/{old_id}"
     name = old.get("issuer_name") or ""
     if issuers.is_complete(old_id):
-        is_renamed = issuers.pairs[old_id] == old_id and issuers.live[old_id].get("issuer_name", "") != name
-        return mounts.report(ISSUER, path, *((CHANGED, "differs in issuer_name") if is_renamed else (SAME, "")))
+        return _compare_present_issuer(mounts, issuers, old_id)
     has_key = bool(old.get("key_id"))
     subject = f"issuer {name or 'without a name'}, {'with its key' if has_key else 'only a certificate'}"
     if issuers.is_usable(old_id):
         return mounts.offer(ISSUER, path, f"{subject}; lacks its manual_chain", is_key=has_key, status=CHANGED)
     detail = f"{subject}; deleted{describe_name(name, issuers.choose_name(old_id))}"
     return mounts.offer(ISSUER, path, detail, is_key=has_key)
+
+
+def _compare_present_issuer(mounts: Mounts, issuers: Issuers, old_id: str) -> Difference:
+    old, live, path = issuers.old[old_id], issuers.live[issuers.pairs[old_id]], f"issuer/{old_id}"
+    if live.get("revoked") and not old.get("revoked"):
+        detail = "was revoked after the snapshot, and clients may have that CRL; replace it (docs/guides/pki.md)"
+        return mounts.report(ISSUER, path, CHANGED, detail)
+    if changed := issuers.list_changed_settings(old_id):
+        offer = mounts.offer(ISSUER, path, f"differs in {', '.join(changed)}", is_key=True, status=CHANGED)
+        return offer._replace(is_described=True)
+    if issuers.pairs[old_id] == old_id and live.get("issuer_name", "") != (old.get("issuer_name") or ""):
+        return mounts.report(ISSUER, path, CHANGED, "differs in issuer_name")
+    return mounts.report(ISSUER, path, SAME)
 
 
 def _compare_key(mounts: Mounts, old_id: str) -> Difference:
@@ -160,7 +178,7 @@ def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
     """The key follows the revocations, so that the issuer signs neither a certificate nor a CRL without them."""
     issuers = Issuers(mounts)
     if issuers.is_complete(old_id):
-        return Outcome(UNCHANGED)
+        return _restore_settings(mounts, issuers, old_id)
     old, name = issuers.old[old_id], issuers.choose_name(old_id)
     live_default = mounts.read_live("config/issuers").get("default") if issuers.live else ""
     mounts.write("issuers/import/cert", pem_bundle=old["certificate"])
@@ -183,6 +201,18 @@ def _restore_issuer(mounts: Mounts, old_id: str) -> Outcome:
     if old.get("key_id") and live_id != old_id and ("issuer_id" in urls or old_id in urls):
         todo.append(f"Its certificates have URLs with its old ID. Redirect issuer/{old_id} to issuer/{live_id}.")
     return Outcome(RESTORED, todo=Fix(" ".join([*todo, switch.advice]).strip(), switch.command))
+
+
+def _restore_settings(mounts: Mounts, issuers: Issuers, old_id: str) -> Outcome:
+    changed = issuers.list_changed_settings(old_id)
+    if not changed:
+        return Outcome(UNCHANGED)
+    live = issuers.live[issuers.pairs[old_id]]
+    _configure_issuer(mounts, issuers, old_id, issuers.choose_name(old_id), live.get("manual_chain") or [])
+    if left := Issuers(mounts).list_changed_settings(old_id):
+        raise SecretsError(f"It was written, but reading it back shows a difference in {', '.join(left)}.")
+    previous = json.dumps({key: live.get(key) for key in changed})
+    return Outcome(RESTORED, todo=Fix(f"Check that nobody needs the settings that it had until now: {previous}."))
 
 
 def _configure_issuer(mounts: Mounts, issuers: Issuers, old_id: str, name: str, chain: list[str]) -> None:

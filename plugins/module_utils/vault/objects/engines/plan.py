@@ -15,6 +15,7 @@ from .. import secrets_compare
 from ..description import Description
 from ..secrets_compare import CHANGED, ITEM_ERRORS, MISSING, SAME, UNREADABLE, WRITE, Difference, Selection
 from ..secrets_objects import (
+    AUTH,
     ISSUER,
     KV1,
     KV2,
@@ -65,6 +66,8 @@ class Plan:
         planned = {target: source for source, target in self._pairs.items() if target.uuid == PLANNED}
         replaced = set(map(mounts.get_key, planned))
         for source, target in self._pairs.items():
+            if target.uuid == source.uuid and target.path != source.path and self._named.list_below(source.path):
+                yield _report_move(source, target)
             is_wanted = self._is_whole(source) or self._named.list_below(f"{source.path}config")
             if is_wanted and target in planned:
                 yield _offer_mount(planned.pop(target), target)
@@ -82,6 +85,8 @@ class Plan:
                 yield result
         for source, target in self._pairs.items():
             self._note_rest(source, target)
+            if source.is_auth and (deleted := aliases.describe_deleted_owners(self._snapshot, source, self._live)):
+                self.notes.append(f"{target.path}: {deleted}")
 
     def _is_whole(self, source: Collection) -> bool:
         return self._named.matches(source.path) or self._named.matches(mounts.get_key(source))
@@ -125,8 +130,9 @@ class Plan:
         for source, target in self._pairs.items():
             if source.kind in ENGINES and isinstance(self._snapshot, OpenStorage):
                 results = self._compare_keys(Mounts(self._snapshot, source, self._live, target, target.uuid != PLANNED))
-                yield from (one._replace(is_described=not self._named.may_contain(source.path)) for one in results)
-            elif source.is_auth and target.uuid != source.uuid:
+                is_named = self._named.may_contain(source.path)
+                yield from (one._replace(is_described=one.is_described or not is_named) for one in results)
+            elif source.is_auth and (target.uuid != source.uuid or self._is_whole(source)):
                 results = aliases.compare(self._snapshot, source, self._live, target)
                 yield from (one._replace(is_described=True) for one in results)
         yield from secrets_compare.compare_mounts(self._old_mounts, self._live_mounts, self._named)
@@ -147,9 +153,21 @@ class Plan:
                 intact = intact or result.path
             if source and target and result.status in (SAME, CHANGED):
                 name = result.path.removeprefix(target.path)
-                yield from described.compare_role_id(self._snapshot, self._live, source, target, name)
+                yield from self._compare_logins(source, target, name)
         if intact and source and target and source.kind in (ROLE, *SETTINGS):
             self._note_secret(source, target, intact.removeprefix(target.path))
+
+    def _compare_logins(self, source: Collection, target: Collection, name: str) -> Iterator[Difference]:
+        """A read of an AppRole returns neither its role ID nor its secret IDs."""
+        if source.type != "approle" or source.kind != ROLE:
+            return
+        yield from described.compare_role_id(self._snapshot, self._live, source, target, name)
+        # For a whole mount, the account of its entries names the secret IDs.
+        if not self._is_whole(source.locate(AUTH, "")):
+            with suppress(*ITEM_ERRORS):
+                path = target.path + name
+                if loss := described.describe_lost_secret_ids(self._snapshot, source.path + name, self._live, path):
+                    self.notes.append(f"{path}: {loss}")
 
     def _note_secret(self, source: Collection, target: Collection, name: str) -> None:
         """The objects of a directory have the same fields, so one of them stands for all."""
@@ -270,6 +288,11 @@ class Plan:
         if differing:
             detail = f"is empty, and differs in {differing}"
             yield _offer_mount(source, target)._replace(status=CHANGED, detail=detail, grants_access=True)
+
+
+def _report_move(source: Collection, target: Collection) -> Difference:
+    detail = f"was moved to {target.path}, where its objects are compared; if clients use the old path, move it back"
+    return Difference(source.path, MOUNT, CHANGED, detail, is_described=True)
 
 
 def _offer_mount(source: Collection, target: Collection) -> Difference:

@@ -21,6 +21,7 @@ _MAX_SECONDS = 60.0
 """The API cannot set the number. Each new CRL raises it by one or two."""
 _MAX_REBUILDS = 10
 """Up to this number of revocations, the mount's settings stay untouched, and each revocation may rebuild the CRL."""
+_PROGRESS_STEP = 250
 _IMPORT_MARK = "1s137ms"
 """The ``auto_rebuild_grace_period`` during an import. It shows a later run that the operator has not set
 ``auto_rebuild``. It is short, because the server demands a period below the CRL's expiry."""
@@ -79,8 +80,10 @@ def revoke_missing(mounts: Mounts, scope: Scope) -> None:
     """Revoke the result of `find_missing`. The live mount needs the issuers, but not their keys."""
     missing = find_missing(mounts, scope)
     with _deferring_rebuilds(mounts, len(missing)):
-        for certificate in missing.values():
+        for number, certificate in enumerate(missing.values(), 1):
             mounts.write("revoke", certificate=certificate)
+            if number % _PROGRESS_STEP == 0:
+                mounts.show_progress(f"{mounts.target.path}: revoked {number} of {len(missing)} certificates again.")
     if left := find_missing(mounts, scope):
         raise SecretsError(f"The live mount has accepted, but does not list, {len(left)} revocations: {min(left)}.")
 

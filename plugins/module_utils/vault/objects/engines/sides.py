@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import count
 from typing import Any, NamedTuple, Optional
 
@@ -74,6 +74,7 @@ class Mounts(NamedTuple):
     live: Cluster
     target: Collection
     is_live: bool = True
+    show_progress: Callable[[str], None] = lambda _text: None
 
     def read_old(self, path: str) -> dict[str, Any]:
         """Return the data at a path of the snapshot's mount, which is empty if there is none."""

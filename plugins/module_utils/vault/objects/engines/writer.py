@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 
 from ....base.errors import CustodesError, SecretsError, VaultPermissionError
@@ -35,8 +36,15 @@ def _rank(difference: Difference) -> int:
 class Writer:
     """Restores the results of a Plan, in the order of `sort_for_restore`."""
 
-    def __init__(self, snapshot: Cluster, live: Cluster, keep_copy: KeepCopy) -> None:
+    def __init__(
+        self,
+        snapshot: Cluster,
+        live: Cluster,
+        keep_copy: KeepCopy,
+        show_progress: Callable[[str], None] = lambda _text: None,
+    ) -> None:
         self._snapshot, self._live, self._keep_copy = snapshot, live, keep_copy
+        self._show_progress = show_progress
         self._unconfigured: set[str] = set()
         self._unfinished: set[str] = set()
         self._paired: set[Collection] = set()
@@ -85,4 +93,4 @@ class Writer:
     def _open(self, source: Collection, target: Collection) -> Mounts:
         if not isinstance(self._snapshot, OpenStorage):
             raise SecretsError("Keys need the key shares, and a snapshot of this cluster.")
-        return Mounts(self._snapshot, source, self._live, target)
+        return Mounts(self._snapshot, source, self._live, target, show_progress=self._show_progress)
