@@ -101,6 +101,12 @@ unconfirmed:
   type: list
   elements: str
   sample: [sys/policies/acl/app]
+unrestorable:
+  description: Paths that differ or are unreadable, and for which the comparison has offered no restore.
+  returned: after a restore
+  type: list
+  elements: str
+  sample: [sys/mounts/secret]
 summary:
   description: The totals and the work that remains, as lines for a terminal.
   returned: success, and if single objects failed
