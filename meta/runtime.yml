@@ -95,6 +95,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._ca_rotation
     _check_selection:
       redirect: custodes.security_dr.internal._check_selection
+    _derive:
+      redirect: custodes.security_dr.internal._derive
     _drill_backups:
       redirect: custodes.security_dr.internal._drill_backups
     _drill_host:
@@ -125,6 +127,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._vault_agent_step
     _vault_assessment:
       redirect: custodes.security_dr.internal._vault_assessment
+    _vault_canary_login:
+      redirect: custodes.security_dr.internal._vault_canary_login
     _vault_certificates:
       redirect: custodes.security_dr.internal._vault_certificates
     _vault_configuration_info:
@@ -316,6 +320,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._bundled
     _check_selection:
       redirect: custodes.security_dr.internal._check_selection
+    _derive:
+      redirect: custodes.security_dr.internal._derive
     _drill_backups:
       redirect: custodes.security_dr.internal._drill_backups
     _drill_survey:
@@ -340,6 +346,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._vault_agent_step
     _vault_assessment:
       redirect: custodes.security_dr.internal._vault_assessment
+    _vault_canary_login:
+      redirect: custodes.security_dr.internal._vault_canary_login
     _vault_certificates:
       redirect: custodes.security_dr.internal._vault_certificates
     _vault_cronjob:

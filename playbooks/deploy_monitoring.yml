@@ -5,7 +5,7 @@
 #   ansible-playbook -i inventory custodes.security_dr.deploy_monitoring
 #
 # The playbook configures the inventory groups prometheus (a primary and a secondary server), alertmanager, watchdog and vault_canary.
-# See docs/guides/monitoring.md.
+# With monitoring_rules_install, the groups also give the targets, and each host gets node_exporter. See docs/guides/monitoring.md.
 # If your groups have other names, set monitoring_hosts, monitoring_alertmanager_hosts, monitoring_watchdog_hosts and monitoring_canary_hosts with -e.
 #
 # Its variables are in docs/reference/playbook-variables.md#deploy_monitoring.
@@ -56,6 +56,33 @@
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       tags: always
+
+    - name: Find the hosts that need node_exporter
+      custodes.security_dr._derive:
+        step: exporter_hosts
+      delegate_to: localhost
+      run_once: true # noqa: run-once[task]
+      register: __monitoring_exporters
+      tags: always
+
+    - name: Keep those hosts for the next play
+      ansible.builtin.set_fact:
+        __monitoring_exporter_hosts: "{{ __monitoring_exporters.hosts }}"
+      delegate_to: localhost
+      delegate_facts: true
+      run_once: true # noqa: run-once[task]
+      tags: always
+
+- name: Install node_exporter on the hosts that become targets
+  hosts: "{{ hostvars['localhost'].__monitoring_exporter_hosts | default('!all', true) }}"
+  strategy: ansible.builtin.linear
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Install node_exporter
+      ansible.builtin.import_role:
+        name: custodes.security_dr.monitoring_rules
+        tasks_from: node_exporter
 
 - name: Configure the receivers and routes of each Alertmanager
   hosts: "{{ __monitoring_patterns.alertmanager }}"

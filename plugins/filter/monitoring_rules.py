@@ -123,6 +123,7 @@ def monitoring_rules(
     The last two arguments are private to the role. `_for_trial` returns the declarations for making the `_plan`.
     """
     from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import (
+        awaited,
         budget,
         earlier_names,
         fitting,
@@ -159,6 +160,8 @@ def monitoring_rules(
         rules = fitting.omit_unfit_alerts(rules, _plan, overrides, Display().warning)
     for warning in budget.describe_late_alerts(standard, rules):
         Display().warning(warning)
+    if plan.get("awaited"):
+        rules = awaited.hold_alerts(rules, plan["awaited"], all_jobs)
     return targets.add_expected(rules, expected)
 
 

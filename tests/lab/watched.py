@@ -163,7 +163,7 @@ class Watched:
         return self._start_exporter("prometheus-node-exporter", "--collector.disable-defaults", *textfile)
 
     def _start_probes(self):
-        config = yaml.safe_load((ROOT / "docs/examples/rollout/files/blackbox.yml").read_text())
+        config = yaml.safe_load((ROOT / "docs/examples/blackbox.yml").read_text())
         config["modules"]["vault_health"]["http"]["tls_config"] = {"ca_file": str(self._vault.ca_file)}
         self._replace("blackbox.json", json.dumps(config))
         address = self._start_exporter("prometheus-blackbox-exporter", "--config.file=blackbox.json")

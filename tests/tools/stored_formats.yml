@@ -20,6 +20,9 @@
 - data: "last result of `prove_vault` 1.1"
   file: "`last-proof.snap.json`"
   retired: 1
+- data: "deadlines of [new targets](derived-values.md#new-targets)"
+  file: "a comment in `monitoring-health.yml`"
+  constant: monitoring.alerts.awaited.FORMAT
 - data: "state of the backup"
   file: "`state.json`"
   constant: vault.backup.state.FORMAT

@@ -76,6 +76,7 @@ argument_specs:
         description: >-
           Cluster address (C(HOST:9094)) of every Alertmanager, including this one. If empty, each instance sends every notification. It
           needs O(alertmanager_routes_install), on Debian or Ubuntu. A change restarts Alertmanager, and is undone if that fails.
+          For a first installation, the default is the group C(alertmanager).
         type: list
         elements: str
         default: []

@@ -1,4 +1,10 @@
 ---
+- name: Derive the peers from the inventory
+  custodes.security_dr._derive:
+    step: alertmanager_routes
+  register: __alertmanager_routes_derived
+  when: alertmanager_routes_install | bool and alertmanager_routes_state == 'present'
+
 # Alertmanager does not start with an invalid peer.
 - name: Check that every peer has the form HOST:PORT
   ansible.builtin.assert:

@@ -1,4 +1,9 @@
 ---
+- name: Derive the checks of Vault and of the log backend
+  custodes.security_dr._derive:
+    step: host_detection
+  register: __host_detection_derived
+
 # A single task checks the host, installs and configures the agent, and verifies the service with a test run.
 - name: Install or remove host detection
   custodes.security_dr._host_detection:

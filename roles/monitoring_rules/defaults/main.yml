@@ -7,8 +7,9 @@ monitoring_rules_state: present
 monitoring_rules_install: false
 
 # Components that this Prometheus monitors, in addition to Prometheus itself. On a secondary server that monitors the primary,
-# [alertmanager] is enough. By default, an existing Prometheus gets the components that it scrapes, and a new one gets all.
-monitoring_rules_components: "{{ __monitoring_rules_plan.components }}"
+# [alertmanager] is enough. By default, an existing Prometheus gets the components that it scrapes, and a new one gets
+# those of the inventory, or all if you set monitoring_rules_targets.
+monitoring_rules_components: "{{ __monitoring_rules_derived.settings.monitoring_rules_components | default(__monitoring_rules_plan.components) }}"
 # Name of this Prometheus server. It is added as a label to the Watchdog alert. Each Prometheus has its own heartbeat.
 monitoring_rules_name: "{{ inventory_hostname }}"
 # Your job names, instead of the discovered ones: {vault: vault-prod, node: node-exporter}.
@@ -25,16 +26,19 @@ monitoring_rules_expected_targets: {}
 # Scrape targets as HOST:PORT, by job: {prometheus: [a:9090, b:9090], alertmanager: [a:9093, b:9093]}. List every
 # Prometheus server, including this one. To set the label `cluster`, group the targets: {vault: {prod: [v1:8200, v2:8200]}}.
 # The jobs vault and vault-health require this label.
-monitoring_rules_targets: {}
+# With monitoring_rules_install, the groups of the inventory give the default.
+monitoring_rules_targets: "{{ __monitoring_rules_derived.settings.monitoring_rules_targets | default({}) }}"
 # Additional scrape options by job: {vault: {scheme: https, tls_config: {ca_file: /etc/prometheus/ca.pem}}}.
 monitoring_rules_scrape_options: {}
 # HOST:PORT of a blackbox_exporter, for the jobs vault-health and loki-ready. The targets of these jobs are URLs.
-monitoring_rules_blackbox: ""
+# With monitoring_rules_install, the role installs one by default.
+monitoring_rules_blackbox: "{{ __monitoring_rules_derived.settings.monitoring_rules_blackbox | default('') }}"
 # File with the scrape jobs for an existing Prometheus. The scrape_config_files setting must include this file (Prometheus 2.43
 # or newer). If empty, the role configures no scrape jobs.
 monitoring_rules_scrape_file: ""
 # HOST:PORT of the Alertmanagers that receive the alerts. This option and monitoring_rules_config require monitoring_rules_install.
-monitoring_rules_alertmanagers: []
+# The default is the group alertmanager.
+monitoring_rules_alertmanagers: "{{ __monitoring_rules_derived.settings.monitoring_rules_alertmanagers | default([]) }}"
 # Additional options for prometheus.yml, such as {global: {external_labels: {region: eu}}, remote_write: […]}.
 monitoring_rules_config: {}
 

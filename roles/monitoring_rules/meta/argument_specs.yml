@@ -21,7 +21,7 @@ argument_specs:
         description: >-
           Components that this Prometheus monitors, in addition to Prometheus itself. A secondary server that monitors the primary
           needs only V(alertmanager). By default, an existing Prometheus keeps its installed components, and gets those that it scrapes.
-          With O(monitoring_rules_install) and in a manifest without discovery, the default is all components.
+          With derived targets, the default follows the inventory. For another new server, and in a manifest without discovery, it is all components.
         type: list
         elements: str
         choices: [alertmanager, grafana, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill, vault_canary]
@@ -63,6 +63,7 @@ argument_specs:
           Scrape targets for each job, as C(HOST:PORT). The V(vault-health) and V(loki-ready) jobs take URLs instead.
           List every Prometheus server, including this one. To set the label C(cluster), replace a list with a mapping from
           cluster names to lists. The V(vault) and V(vault-health) jobs require this label.
+          With O(monitoring_rules_install), the groups of the inventory give the default.
         type: dict
         default: {}
       monitoring_rules_scrape_options:
@@ -70,7 +71,7 @@ argument_specs:
         type: dict
         default: {}
       monitoring_rules_blackbox:
-        description: C(HOST:PORT) of a blackbox_exporter, for the jobs V(vault-health) and V(loki-ready).
+        description: C(HOST:PORT) of a blackbox_exporter, for the jobs V(vault-health) and V(loki-ready). With O(monitoring_rules_install), the role installs one by default.
         type: str
         default: ""
       monitoring_rules_scrape_file:
@@ -80,7 +81,7 @@ argument_specs:
         type: str
         default: ""
       monitoring_rules_alertmanagers:
-        description: C(HOST:PORT) of the Alertmanagers that receive the alerts. Requires O(monitoring_rules_install).
+        description: C(HOST:PORT) of the Alertmanagers that receive the alerts, by default the group C(alertmanager). Requires O(monitoring_rules_install).
         type: list
         elements: str
         default: []

@@ -6,6 +6,10 @@
   ansible.builtin.include_tasks: install.yml
   when: monitoring_rules_install | bool and __monitoring_rules_present
 
+- name: Install blackbox_exporter
+  ansible.builtin.include_tasks: blackbox.yml
+  when: __monitoring_rules_derived.blackbox is defined
+
 - name: Configure Prometheus, with a rollback on failure
   block:
     - name: Configure rules and scrape jobs

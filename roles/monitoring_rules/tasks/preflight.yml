@@ -1,4 +1,10 @@
 ---
+- name: Derive the targets and the Alertmanagers from the inventory
+  custodes.security_dr._derive:
+    step: monitoring_rules
+  register: __monitoring_rules_derived
+  when: monitoring_rules_install | bool and __monitoring_rules_present
+
 - name: Discover the jobs, the components and the paths of Prometheus
   custodes.security_dr._monitoring_plan:
     url: "{{ monitoring_rules_url }}"
@@ -51,10 +57,10 @@
         Prometheus. Set monitoring_rules_promtool to its path.
     - name: targets
       met: "{{ not monitoring_rules_install | bool or monitoring_rules_targets.prometheus | default([]) | length > 0 }}"
-      message: monitoring_rules_targets has no target for the job prometheus. List both Prometheus servers.
+      message: monitoring_rules_targets has no target for the job prometheus. List both Prometheus servers, or remove the variable and use the group prometheus.
     - name: Alertmanagers
       met: "{{ not monitoring_rules_install | bool or monitoring_rules_alertmanagers | length > 0 }}"
-      message: monitoring_rules_alertmanagers is empty, so Prometheus would not be able to send alerts. List the Alertmanagers.
+      message: monitoring_rules_alertmanagers is empty, so Prometheus would not be able to send alerts. List them, or use the group alertmanager.
     - name: blackbox_exporter
       met: >-
         {{ monitoring_rules_blackbox | length > 0

@@ -16,8 +16,10 @@ __monitoring_rules_standard_plan:
   unfit: {} # the reason for each alert that would fire without a failure
   routes: [] # of each Alertmanager, if Watchdog is new
   external_labels: {}
+  awaited: {} # the deadlines of the derived targets
 __monitoring_rules_plan: >-
-  {{ __monitoring_rules_standard_plan | combine(__monitoring_rules_discovery.plan | default('{}' | b64encode) | b64decode | from_json) }}
+  {{ __monitoring_rules_standard_plan | combine(__monitoring_rules_discovery.plan | default('{}' | b64encode) | b64decode | from_json,
+  __monitoring_rules_derived.plan | default({})) }}
 __monitoring_rules_job_names: "{{ __monitoring_rules_plan.jobs | combine(monitoring_rules_jobs) }}"
 __monitoring_rules_own_routes: "{{ groups.all | map('extract', hostvars) | selectattr('alertmanager_routes_critical', 'defined') | list | length > 0 }}"
 __monitoring_rules_adds_entries: "{{ __monitoring_rules_plan.entries | length > 0 }}"
@@ -118,6 +120,10 @@ __monitoring_rules_job_options:
   fluent-bit: {metrics_path: /api/v2/metrics/prometheus}
   vault-health: {metrics_path: /probe, params: {module: [vault_health]}}
   loki-ready: {metrics_path: /probe, params: {module: [http_2xx]}}
+__monitoring_rules_derived_options: "{{ __monitoring_rules_derived.settings.monitoring_rules_scrape_options | default({}) }}"
+__monitoring_rules_blackbox_config: /etc/prometheus/custodes-blackbox.yml
+__monitoring_rules_blackbox_drop_in: /etc/systemd/system/prometheus-blackbox-exporter.service.d/custodes.conf
+__monitoring_rules_blackbox_program: /usr/bin/prometheus-blackbox-exporter
 # Prometheus scrapes the blackbox_exporter, and passes the target as a parameter.
 __monitoring_rules_blackbox_jobs: [vault-health, loki-ready]
 __monitoring_rules_probe_relabeling:

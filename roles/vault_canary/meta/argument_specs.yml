@@ -12,9 +12,15 @@ argument_specs:
         default: present
       vault_canary_vault:
         description: >-
-          Connection and login options, as in the Vault modules. C(url) and C(auth_method) are required. The canary ignores C(timeout) and C(retries).
+          Connection and login options, as in the Vault modules. The canary ignores C(timeout) and C(retries).
+          The default is the first node of the group C(vault). Without C(auth_method), the role creates a login.
           To pass a secret, append C(_credential) to the option name, and set it to a key of O(vault_canary_credentials).
         type: dict
+        default: {}
+      vault_canary_admin:
+        description: Options with which the controller logs in to create the canary's login. By default, it uses your token, as the command C(vault) does.
+        type: dict
+        no_log: true
         default: {}
       vault_canary_credentials:
         description: Secrets, keyed by name. Each name begins with C(canary-). Only root can read them, and systemd passes them to the service.

@@ -6,6 +6,30 @@
       {{ __vault_canary_credentials_directory }}. Nothing was changed. Rename the credentials.
   when: vault_canary_credentials.keys() | reject('match', 'canary-') | list | length > 0
 
+- name: Derive Vault's address from the inventory
+  custodes.security_dr._derive:
+    step: vault_canary
+  register: __vault_canary_derived
+  when: vault_canary_state == 'present'
+
+- name: Create or revoke the canary's login
+  custodes.security_dr._vault_canary_login:
+  register: __vault_canary_login
+  no_log: true
+  # OpenBao rejects concurrent transactions on the same AppRole.
+  throttle: 1
+  when: vault_canary_vault.auth_method is not defined
+
+- name: Fail if the canary has no login
+  ansible.builtin.fail:
+    msg: "Cannot create the login of the canary, which was not installed. {{ __vault_canary_login.problem }}"
+  when: __vault_canary_login.problem is defined
+
+- name: Report a login that was left alone
+  ansible.builtin.debug:
+    msg: "{{ __vault_canary_login.notice }}"
+  when: __vault_canary_login.notice is defined
+
 # All agent commands share one executable, and therefore one virtual environment.
 - name: Install the Python packages of the agent
   ansible.builtin.include_role:
@@ -26,7 +50,7 @@
     # In check mode, the virtual environment may not exist yet.
     interpreter: "{{ __vault_canary_interpreter if __vault_canary_environment.stat.exists else vault_snapshot_python | default(omit) }}"
     config: "{{ __vault_canary_config }}"
-    credentials: "{{ vault_canary_credentials }}"
+    credentials: "{{ __vault_canary_credentials }}"
     units:
       custodes-canary.service: "{{ lookup('ansible.builtin.template', 'custodes-canary.service') }}"
       custodes-canary.timer: "{{ lookup('ansible.builtin.template', 'custodes-canary.timer') }}"

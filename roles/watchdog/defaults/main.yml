@@ -4,8 +4,9 @@ watchdog_state: present
 watchdog_purge: false
 
 # Servers to check: [{name: a, url: "https://alertmanager-a:9093", ca_cert: /etc/ssl/own.pem}]
-watchdog_prometheus: []
-watchdog_alertmanager: []
+# The defaults are the groups prometheus and alertmanager. If you set the Alertmanagers, set the Prometheus servers too.
+watchdog_prometheus: "{{ __watchdog_derived.settings.watchdog_prometheus | default([]) }}"
+watchdog_alertmanager: "{{ __watchdog_derived.settings.watchdog_alertmanager | default([]) }}"
 # Name of the heartbeat alert, which always fires.
 watchdog_alert: Watchdog
 # Seconds for which a server may be unavailable before the watchdog sends a notification.

@@ -20,6 +20,7 @@ argument_specs:
         description: >-
           Prometheus servers to check. Each server must be ready, and Alertmanager must receive a heartbeat alert from
           each server. The C(prometheus) label of the alert identifies the sender.
+          The default is the group C(prometheus), unless you set O(watchdog_alertmanager).
         type: list
         elements: dict
         default: []
@@ -36,7 +37,7 @@ argument_specs:
             description: PEM file on the host with the trusted CA certificates. Defaults to the system trust store.
             type: path
       watchdog_alertmanager:
-        description: Alertmanager servers to check for the heartbeat alert. At least one is required.
+        description: Alertmanager servers to check for the heartbeat alert. The default is the group C(alertmanager). At least one is required.
         type: list
         elements: dict
         default: []

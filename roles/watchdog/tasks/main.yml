@@ -1,4 +1,10 @@
 ---
+- name: Derive the servers from the inventory
+  custodes.security_dr._derive:
+    step: watchdog
+  register: __watchdog_derived
+  when: watchdog_state == 'present'
+
 # A single module call checks the host, installs and configures the agent, and verifies the service with a test run.
 - name: Install or remove the watchdog
   custodes.security_dr.agent_service:

@@ -1,8 +1,7 @@
 ---
 vault: {hosts: {vault-1: {}, vault-2: {}, vault-3: {}}}
-vault_dr: {hosts: {dr-1: {}}}
-prometheus: {hosts: {mon-1: {}, mon-2: {monitoring_rules_components: [alertmanager]}}}
-alertmanager: {hosts: {mon-1: {}, mon-2: {}}}
+prometheus: {hosts: {mon-1: {}, mon-2: {}}}
+alertmanager: {children: {prometheus: {}}}
 watchdog: {hosts: {bastion: {}}}
-vault_canary: {hosts: {bastion: {}}}
+vault_canary: {children: {watchdog: {}}}
 apps: {hosts: {app-1: {}, app-2: {}}}

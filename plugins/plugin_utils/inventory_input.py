@@ -1,0 +1,54 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Give the derivation the variables of all hosts, and tell it which ones an operator has set."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from functools import cache, partial
+from pathlib import Path
+from typing import Any
+
+from ansible.template import Templar
+from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.estate.inventory import Inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
+    match_hosts,
+    read_variable,
+    to_plain,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import read_certificates
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import list_role_variables
+
+_DERIVED = "_derived.settings."
+"""The default of a derived variable reads the result of the task, as in ``__watchdog_derived.settings.NAME``."""
+
+
+def open_inventory(templar: Templar, task_vars: Mapping[str, Any]) -> Inventory:
+    """Return the inventory of a task. Reading a variable raises AnsibleError."""
+    # Each access to ``hostvars`` collects all variables of that host.
+    get_variables = cache(task_vars["hostvars"].__getitem__)
+
+    def read(host: str, name: str) -> Any:
+        variables = get_variables(host)
+        return read_variable(variables, name) if name in variables else None
+
+    shell_ca = read_option(os.environ, "ca_cert")
+    return Inventory(
+        groups=to_plain(task_vars["groups"]),
+        read=read,
+        match=partial(match_hosts, templar),
+        resolve=cache(lambda path: operator_path(task_vars, str(Path(path).expanduser()), "files")),
+        read_ca=read_certificates,
+        shell_ca=controller_path(shell_ca) if shell_ca else "",
+    )
+
+
+def list_unset(role: str, task_vars: Mapping[str, Any]) -> set[str]:
+    """Return the derivable variables of a role that still have the template of their default."""
+    names = list_role_variables(role)
+    return {name for name in names if isinstance(task_vars.get(name), str) and _DERIVED + name in task_vars[name]}

@@ -1,0 +1,31 @@
+---
+# deploy_monitoring runs these tasks on each host that becomes a target.
+- name: Check whether node_exporter runs
+  custodes.security_dr._derive:
+    step: node_exporter
+  register: __monitoring_rules_exporter
+
+- name: Provide node_exporter
+  when: not __monitoring_rules_exporter.has_exporter
+  block:
+    - name: Fail if the role cannot install node_exporter
+      ansible.builtin.fail:
+        msg: >-
+          Cannot install node_exporter: the role knows only the package for apt. Nothing was changed. Run node_exporter on port 9100
+          with --collector.textfile.directory=/var/lib/prometheus/node-exporter, and run the playbook again.
+      when: not __monitoring_rules_exporter.has_apt
+
+    - name: Install the package of node_exporter
+      ansible.builtin.apt:
+        name: prometheus-node-exporter
+        install_recommends: false
+        cache_valid_time: 86400
+      environment:
+        NEEDRESTART_SUSPEND: "1" # Ubuntu would restart other services, such as Vault.
+
+    - name: Start and enable node_exporter
+      ansible.builtin.systemd_service:
+        name: prometheus-node-exporter
+        state: started
+        enabled: true
+      when: not ansible_check_mode
