@@ -42,6 +42,8 @@ action_groups:
 plugin_routing:
   modules:
     # Without an action, ansible-core 2.16 looks for one by the text before the first underscore, and warns about the empty name.
+    internal._log_sources_info:
+      action_plugin: ansible.builtin.normal
     internal._monitoring_plan:
       action_plugin: ansible.builtin.normal
     internal._vault_agent_host:
@@ -109,6 +111,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._log_pods
     _log_proof:
       redirect: custodes.security_dr.internal._log_proof
+    _log_sources_info:
+      redirect: custodes.security_dr.internal._log_sources_info
     _monitoring_assessment:
       redirect: custodes.security_dr.internal._monitoring_assessment
     _monitoring_plan:

@@ -18,6 +18,8 @@ options:
       - For V(files) and V(containers), C(path) names the files to read, and C(exclude) the paths, directories or file
         names to ignore. Each is a list of patterns, or a string with commas between the patterns.
         The module also excludes the names that the host's logrotate configuration gives to rotated files.
+      - For V(files), C(content) is V(vault_audit) or V(detection_alerts). Such a file may appear later, and Fluent Bit
+        catches up after its rotation. With V(vault_audit), the redaction rule V(key_value) keeps Vault's HMACs.
       - For V(journal), C(read_from_tail) skips existing journal entries on the first start.
       - V(syslog) and V(opentelemetry) take C(listen) (default V(127.0.0.1)), C(port), C(tls), C(cert_file), C(key_file)
         and C(client_ca_file). V(syslog) requires C(framing), which is V(newline) or V(octet_counting).

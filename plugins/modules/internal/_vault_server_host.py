@@ -30,9 +30,10 @@ options:
       - V(survey), V(install) and V(start) build a server on a blank host.
       - V(check) fails if a deployment would harm a node with data.
       - V(apply) creates an account, directories and files on any host.
+      - V(rotate) lets logrotate rotate the audit file.
     type: str
     required: true
-    choices: [capture, upload, survey, install, start, check, apply]
+    choices: [capture, upload, survey, install, start, check, apply, rotate]
   job:
     description: Inputs of the step.
     type: dict
@@ -49,7 +50,7 @@ EXAMPLES = r"""
 RETURN = r"""
 changes:
   description: Changed accounts and paths.
-  returned: for V(install) and V(apply)
+  returned: for V(install), V(apply) and V(rotate)
   type: list
   elements: str
   sample: [user vault, /etc/vault.d]
@@ -83,7 +84,7 @@ def main() -> None:
             "step": {
                 "type": "str",
                 "required": True,
-                "choices": ["capture", "upload", "survey", "install", "start", "check", "apply"],
+                "choices": ["capture", "upload", "survey", "install", "start", "check", "apply", "rotate"],
             },
             "job": {"type": "dict", "required": True, **PRIVATE},
         },
@@ -162,9 +163,19 @@ def main() -> None:
         installer.add_entries(job.get("entries", ()), job.get("uploads", {}))
         return {"changed": bool(installer.changes), "changes": installer.changes}
 
+    def rotate() -> Result:
+        from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server import (  # noqa: PLC0415
+            audit_rotation,
+        )
+
+        result = audit_rotation.set_up(audit_rotation.AuditFile(**job), check_mode=check_mode)
+        for warning in result.pop("warnings"):
+            module.warn(warning)
+        return result
+
     if check_mode and module.params["step"] in ("install", "start"):
         module.exit_json(changed=True)
-    steps = {step.__name__: step for step in (capture, upload, survey, install, start, check, apply)}
+    steps = {step.__name__: step for step in (capture, upload, survey, install, start, check, apply, rotate)}
     module.run(steps[module.params["step"]])
 
 

@@ -3,8 +3,8 @@
 fluent_bit_state: present
 
 # Log sources: [{type: journal, read_from_tail: false}, {type: files, path: "/var/log/nginx/*.log,/var/log/app/*.log"}, {type: containers}]
-fluent_bit_inputs:
-  - type: journal
+# The default is the journal. A new installation on a host also reads the alerts of host detection, and on a Vault node the audit log.
+fluent_bit_inputs: "{{ __fluent_bit_default_inputs }}"
 
 # Two backends on separate infrastructure: {type: loki, host: …, port: …, token_env: LOKI_TOKEN}. docs/guides/logs.md has examples.
 fluent_bit_primary: {}

@@ -14,7 +14,10 @@ argument_specs:
         choices: [present, absent]
         default: present
       fluent_bit_inputs:
-        description: Log sources, in the same format as O(custodes.security_dr.fluent_bit_config#module:inputs).
+        description:
+          - Log sources, in the same format as O(custodes.security_dr.fluent_bit_config#module:inputs).
+          - If this is not set, a new installation on a host also reads the alerts of host detection, and on a Vault node the audit log.
+            An installation that has only the journal stays as it is.
         type: list
         elements: dict
         default:

@@ -4,6 +4,10 @@
     config_directory: "{{ fluent_bit_config_directory }}"
   register: __fluent_bit_defaults
 
+- name: Find the log sources
+  ansible.builtin.import_tasks: inputs.yml
+  when: fluent_bit_state == 'present'
+
 - name: Create the queue and local log directories
   custodes.security_dr.safe_directory:
     path: "{{ item }}"

@@ -18,6 +18,9 @@ __fluent_bit_repository_directory: "{{ __fluent_bit_repositories.get(ansible_fac
 __fluent_bit_config_file: "{{ fluent_bit_config_directory }}/custodes.{{ 'yaml' if fluent_bit_format == 'yaml' else 'conf' }}"
 __fluent_bit_for_chart: "{{ fluent_bit_kubernetes is truthy }}"
 __fluent_bit_on_hosts: "{{ fluent_bit_manifest | length == 0 and not __fluent_bit_for_chart }}"
+# inputs.yml derives these on a host.
+__fluent_bit_default_inputs: "{{ __fluent_bit_choice.inputs | default([{'type': 'journal'}]) }}"
+__fluent_bit_vault_nodes: "{{ groups['vault'] | default([]) + groups['vault_site_b'] | default([]) }}"
 __fluent_bit_low_ports: "{{ fluent_bit_inputs | selectattr('port', 'defined') | map(attribute='port') | map('int', 1024) | select('lt', 1024) | list }}"
 __fluent_bit_needs_timer: "{{ fluent_bit_state == 'present' and fluent_bit_dead_letter_max_bytes | int > 0 }}"
 __fluent_bit_local_file: >-

@@ -65,8 +65,8 @@ vault_server_plugin_directory: /usr/local/lib/{{ vault_server_product }}-plugins
 # The default is {prometheus_retention_time: 24h, disable_hostname: true}. As a template, it lets {} work with hash_behaviour=merge.
 vault_server_telemetry: "{{ __vault_server_telemetry_default }}"
 vault_server_metrics_unauthenticated: false
-# Audit log file. If empty, the role does not enable an audit device. If the product is Vault, this option
-# also requires vault_server_auth.
+# Audit log file, which logrotate rotates daily. If empty, the role does not enable an audit device. If the product is Vault,
+# the role enables the device only with vault_server_auth.
 vault_server_audit_file: ""
 
 # Credentials (Vault module options) used to step down the leader, check fault tolerance and enable the audit device. If

@@ -171,7 +171,8 @@ argument_specs:
       vault_server_audit_file:
         description: >-
           Audit log on each node, in O(vault_server_log_directory). On Vault, enabling the device needs O(vault_server_auth). On OpenBao,
-          the role writes an C(audit) stanza. You cannot change the path afterward.
+          the role writes an C(audit) stanza. You cannot change the path afterward. The role lets logrotate rotate the file, unless your own
+          configuration of logrotate covers it.
         type: str
         default: ""
       vault_server_auth:

@@ -41,6 +41,15 @@
       ansible.builtin.fail:
         msg: "{{ ansible_failed_result.msg | default('Another node has failed.') }}"
 
+- name: Set up the rotation of the audit log
+  custodes.security_dr._vault_server_host:
+    step: rotate
+    job:
+      path: "{{ vault_server_audit_file }}"
+      user: "{{ vault_server_user }}"
+      service: "{{ vault_server_service }}"
+  when: vault_server_audit_file is match('/(?!dev/)')
+
 - name: Prepare the host for a failover
   ansible.builtin.include_tasks: join_site.yml
   when: __vault_server_site | length > 0

@@ -21,7 +21,8 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
 
     Args:
         options:
-            inputs: a list with `type` (one of INPUTS), `path`, `exclude`, and for the journal `read_from_tail`, a bool.
+            inputs: a list with `type` (one of INPUTS), `path`, `exclude`, `content`, and for the journal
+                `read_from_tail`, a bool.
             outputs: the backend options for build_output(), keyed by PRIMARY and SECONDARY.
             local_file: `path` of the directory, `max_bytes` of one file, and `keep`, the number of rotated files.
                 `is_plain` forbids compression, and `archives` overrides the number of compressed files.
@@ -37,6 +38,7 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
     """
     kinds = [source.get("type") for source in options["inputs"]]
     own = options.get("snippet") or {}
+    has_audit_log = any(source.get("content") == inputs.VAULT_AUDIT for source in options["inputs"])
     all_outputs = [*outputs.build_outputs(options), *snippet.build_outputs(options)]
     return {
         "service": {
@@ -68,7 +70,7 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
             dict(heartbeat.FILTER),
             *inputs.build_filters(kinds),
             *listeners.build_filters(kinds),
-            *redact.build_filters(options.get("redact") or []),
+            *redact.build_filters(options.get("redact") or [], keeps_hmacs=has_audit_log),
             # Lua rounds large integers, which a parser in the snippet can produce.
             *outputs.build_filters(all_outputs),
             *snippet.build_sections(own, "filters"),

@@ -32,6 +32,8 @@ UNIT = "fluent-bit.service"
 CONTAINERS = "/var/log/containers/*.log"
 INPUTS = ("containers", "journal", "files", *listeners.PORTS)
 TAILED = ("containers", "files")
+VAULT_AUDIT, DETECTION_ALERTS = CONTENTS = ("vault_audit", "detection_alerts")
+"""The values of a files input's `content`. Each replaces the type in the input's alias."""
 UNREADABLE = ("*.bz2", "*.lz4", "*.xz", "*.zip", "*.zst")
 """Fluent Bit decompresses only gzip. It would ship these files as binary data."""
 ROTATE_WAIT = 600
@@ -110,6 +112,12 @@ def build_inputs(options: Mapping[str, Any]) -> list[Section]:
     return sections
 
 
+def get_content(section: Section) -> str:
+    """Return the `content` of an input's section, or ""."""
+    name = str(section.get("alias")).partition(".")[0]
+    return name if name in CONTENTS else ""
+
+
 def check_type(number: int, kind: Any) -> None:
     """Raise LogsError if no input has this type."""
     if kind not in INPUTS:
@@ -120,7 +128,7 @@ def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any
     kind = spec.get("type")
     # If mem_buf_limit is set to any value, Fluent Bit moves waiting chunks to disk. The limit does not pause an input
     # that uses filesystem storage.
-    common = {"alias": f"{kind}.{number}", "storage.type": "filesystem", "mem_buf_limit": 1}
+    common = {"alias": f"{spec.get('content') or kind}.{number}", "storage.type": "filesystem", "mem_buf_limit": 1}
     if kind in listeners.PORTS:
         return {**listeners.build_input(number, spec), **common}
     if kind == "journal":

@@ -70,6 +70,12 @@ def _labels(label: str, value: Any) -> dict[str, Any]:
     return {name: _text(f"{label}.{name}", item) for name, item in value.items()}
 
 
+def _content(label: str, value: Any) -> Any:
+    if value not in inputs.CONTENTS:
+        raise LogsError(f"{label} is {value!r:.40}. Valid values: {', '.join(inputs.CONTENTS)}.")
+    return value
+
+
 _TAILED: dict[str, Convert] = {"path": file_patterns.join, "exclude": file_patterns.join}
 _LISTENER: dict[str, Convert] = {
     "listen": _text,
@@ -81,7 +87,7 @@ _LISTENER: dict[str, Convert] = {
 }
 INPUT_TYPES: dict[str, dict[str, Convert]] = {
     "containers": _TAILED,
-    "files": _TAILED,
+    "files": {**_TAILED, "content": _content},
     "journal": {"read_from_tail": _boolean},
     "syslog": {**_LISTENER, "framing": _text},
     "opentelemetry": _LISTENER,
@@ -119,10 +125,12 @@ def convert_input(number: int, spec: Mapping[str, Any]) -> Converted:
     listeners.reject_foreign_options(number, spec)
     if spec.get("read_from_tail") is not None and kind != "journal":
         raise LogsError(f"{owner} sets read_from_tail, which only the journal type supports.")
+    if spec.get("content") is not None and kind != "files":
+        raise LogsError(f"{owner} sets content, which only the files type supports.")
     options = _convert(owner, spec, INPUT_TYPES[kind])
     foreign = _list_foreign(spec, {"type", *INPUT_TYPES[kind]})
     warnings = [_no_effect(owner, name, f"the type {kind} does not have this option") for name in foreign]
-    if INPUT_TYPES[kind] is _TAILED:
+    if kind in inputs.TAILED:
         warnings += file_patterns.warnings(owner, options.get("path"), options.get("exclude"))
         options["exclude"] = file_patterns.complete_exclusions(options.get("exclude"), options.get("path"))
     return Converted(options, warnings)

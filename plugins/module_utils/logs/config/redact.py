@@ -234,12 +234,23 @@ function filter(tag, timestamp, record)
 end
 """
 
+# Vault has already replaced these secrets, and the review of a lost window needs their HMACs.
+_KEEP_HMACS = r"""
+local find_any_value = find_value
+find_value = function(text, position)
+  local first, after, quote = find_any_value(text, position)
+  local is_hmac = first and after - first == 76 and match(text, "^hmac%-sha256:%x+()", first) == after
+  if not is_hmac then return first, after, quote end
+end
+"""
 
-def build_filters(rules: Sequence[Any]) -> list[Section]:
+
+def build_filters(rules: Sequence[Any], *, keeps_hmacs: bool = False) -> list[Section]:
     """Return the filter, or [] without rules.
 
     Args:
         rules: names in RULES, ``all``, and dictionaries with `name` and `pattern`.
+        keeps_hmacs: whether the rule key_value keeps a value that is an HMAC of Vault's audit log.
 
     Raises LogsError.
     """
@@ -262,7 +273,8 @@ def build_filters(rules: Sequence[Any]) -> list[Section]:
     secret_names = ", ".join(f'"{name}"' for name in _SECRET_NAMES)
     header = f"local RULES = {{{', '.join([*entries, *own])}}}\nlocal NAMES = {{{secret_names}}}"
     marker = f'local MARKER = "{format_message(PREFIX)}"'
-    return [build_lua_filter("redact", "*", f"{header}\n{marker}{_CODE}")]
+    code = _CODE + _KEEP_HMACS if keeps_hmacs else _CODE
+    return [build_lua_filter("redact", "*", f"{header}\n{marker}{code}")]
 
 
 def _format_rule(name: str, regex: str) -> str:

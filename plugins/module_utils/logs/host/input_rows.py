@@ -16,7 +16,9 @@ from ..account.local_copy import Line, locate, parse_line
 from ..account.period import SECOND
 from ..config.formats import Section
 from ..config.inputs import INPUT as HEARTBEAT
+from ..config.inputs import get_content
 from .installed import Installed
+from .read_files import list_live_patterns
 from .tailed_files import MAX_ENTRIES, Search, Tail, is_searchable
 
 RECENT_BYTES = 16_000_000
@@ -41,13 +43,22 @@ def list_rows(installed: Installed) -> list[Row]:
     rows = []
     for section in sections:
         newest = _find_newest(section, lines)
-        if section["name"] == "tail":
+        if content := get_content(section):
+            rows.append(_describe_known_files(content, section, newest))
+        elif section["name"] == "tail":
             rows.append(_describe_tail(section, newest, tails))
         elif "port" in section:
             rows.append(Row(f"{section['name']} port {section['port']}", None, newest))
         else:
             rows.append(Row(section.get("tag") or section["name"], None, newest))
     return rows
+
+
+def _describe_known_files(content: str, section: Section, newest: Optional[float]) -> Row:
+    """A missing file is no problem here: a standby has no audit log, and host detection may come later."""
+    patterns = list_live_patterns(section)
+    files = {path for pattern in filter(is_searchable, patterns) for path in _select_logs(Search(pattern))}
+    return Row(f"{content} {', '.join(patterns)}", len(files), newest)
 
 
 def _describe_tail(section: Section, newest: Optional[float], tails: Sequence[Tail]) -> Row:

@@ -14,12 +14,14 @@ import re
 import shlex
 from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
+from pathlib import Path, PurePath
 from typing import NamedTuple
 
 from ...base.disk.files import explain
 from ...base.disk.paths import open_for_reading
 
 CONFIG = "/etc/logrotate.conf"
+DIRECTORY = "/etc/logrotate.d"
 MAX_BYTES = 1_000_000
 MAX_FILES = 2000
 MAX_DEPTH = 16
@@ -41,6 +43,10 @@ class Rule(NamedTuple):
 
     pattern: str
     directives: Mapping[str, str]
+
+    def covers(self, path: str) -> bool:
+        """Return whether logrotate rotates this file because of the rule, under any name of its directory."""
+        return PurePath(path).match(self.pattern) or _resolve_parent(path).match(str(_resolve_parent(self.pattern)))
 
     def list_rotated(self, path: str, *, repeated: bool = False) -> list[str]:
         """Return patterns for all names that rotation gives to `path`.
@@ -78,19 +84,28 @@ class Configuration:
 
     Args:
         root: the directory that is used as "/". The paths in the rules start with it.
+        ignored: a file that does not count.
     """
 
-    def __init__(self, root: str) -> None:
+    def __init__(self, root: str, ignored: str = "") -> None:
         self.rules: list[Rule] = []
         self.warnings: list[str] = []
         self._root = root.rstrip("/")
+        self._ignored = ignored
         self._defaults: dict[str, str] = {}
         self._taboo = [f"*{ending}" for ending in _TABOO.split()]
         self._seen: set[str] = set()
         if os.path.lexists(self._root + CONFIG):
             self._include(self._root + CONFIG, 0)
 
+    def include_directory(self) -> None:
+        """Add the rules that apply as soon as the package of logrotate has installed its main file."""
+        if not os.path.lexists(self._root + CONFIG) and os.path.isdir(self._root + DIRECTORY):
+            self._include(self._root + DIRECTORY, 0)
+
     def _include(self, path: str, depth: int) -> None:
+        if os.path.normpath(path) == self._ignored:
+            return
         try:
             if not os.path.isdir(path):
                 self._parse(self._read(path, depth), depth)
@@ -154,6 +169,10 @@ class Configuration:
             directives[name] = value
             if name == "compresscmd" and os.path.basename(value) in _COMPRESSORS:
                 directives.pop("compressext", None)
+
+
+def _resolve_parent(path: str) -> Path:
+    return Path(os.path.realpath(os.path.dirname(path)), os.path.basename(path))
 
 
 def _split_statements(text: str) -> Iterator[str]:

@@ -31,6 +31,8 @@ from ..config import file_patterns, inputs
 from . import logrotate, positions
 
 SCRIPT = "custodes-rotated.sh"
+ROTATED_SUFFIX = "[.-][0-9]*"
+"""Matches the number or the date that rotation appends to the name of a file with a known `content`."""
 MAX_EXCLUSIONS = 400
 """Limit for one input. Fluent Bit compares every file with every exclusion once a second."""
 MAX_LINKS = 500
@@ -124,7 +126,7 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
         options: as for fluent_bit.build_sections().
         root: the directory that is used as "/". None if the files are on other hosts.
     """
-    specs = [dict(spec) for spec in options["inputs"]]
+    specs = [_add_rotated_names(spec) for spec in options["inputs"]]
     paths = {
         number: _resolve_paths(spec, root) for number, spec in enumerate(specs) if spec.get("type") in inputs.TAILED
     }
@@ -144,6 +146,7 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
         ]
         for number, found in paths_of_files.items():
             names = {path.spell(name) for path in found for name in rotated if _overlap_globs(name, path.real)}
+            names.update(specs[number].get("rotated", []))
             # The owner of a link chooses its target, so these names apply only below that link.
             for path, rule in product(_follow_user_links(found), config.rules):
                 own = _list_rotated(rule, [path], warnings)
@@ -159,6 +162,15 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
     if root is not None:
         warnings += _warn_about_files(specs, paths)
     return {**options, "inputs": specs}, list(dict.fromkeys(warnings))
+
+
+def _add_rotated_names(spec: Mapping[str, Any]) -> dict[str, Any]:
+    """Let an input with a known `content` catch up after a rotation, even if that is set up after the pipeline."""
+    if not spec.get("content"):
+        return dict(spec)
+    paths = file_patterns.split(spec.get("path"))
+    rotated = [path + ROTATED_SUFFIX for path in paths if not _MAGIC.search(path)]
+    return {**spec, "path": ",".join([*paths, *rotated]), "rotated": rotated}
 
 
 def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str, Any], list[str]]:

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import fluent_bit
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import disk, preflight
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import default_inputs, disk, preflight
 from tools.checkout import role_defaults
 
 GB = 10**9
@@ -75,9 +75,11 @@ def test_the_defaults_fit_a_disk_of_20_gb(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, free: int, fits: bool
 ) -> None:
     variables = role_defaults("fluent_bit")
+    node = default_inputs.Observation(product="vault")
     defaults = {name.removeprefix("fluent_bit_"): value for name, value in variables.items()}
     options = {
-        **{name: defaults[name] for name in ("inputs", "queue_max_bytes", "dead_letter_max_bytes", "bytes_per_second")},
+        "inputs": default_inputs.choose({}, node, [node]).inputs,
+        **{name: defaults[name] for name in ("queue_max_bytes", "dead_letter_max_bytes", "bytes_per_second")},
         "outage_seconds": defaults["outage_hours"] * 3600,
         "outputs": {name: {"type": "loki", "host": name, "port": 1} for name in ("primary", "secondary")},
         "local_file": {"path": "/local", "max_bytes": defaults["local_max_bytes"], "keep": defaults["local_keep"]},

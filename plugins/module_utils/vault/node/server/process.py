@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 from ....base.errors import RecoveryError
 from ....base.untrusted import load_json
 
+_PROGRAMS = ("vault", "bao", "openbao")
 _TIMEOUT = 90
 """Seconds until a check is killed, for example on a file system that hangs."""
 _PR_SET_NO_NEW_PRIVS = 38
@@ -51,6 +52,13 @@ def find_server(main_pid: int, port: int) -> ServerProcess:
             f"Cannot find the server process by its unit (vault_recovery_service) or by its port {port}."
         )
     return server
+
+
+def list_servers() -> list[ServerProcess]:
+    """Return each process that calls itself a Vault or OpenBao server. Any local user can start one."""
+    pids = sorted(int(entry.name) for entry in Path("/proc").iterdir() if entry.name.isdigit())
+    processes = filter(None, map(_read_process, pids))
+    return [one for one in processes if os.path.basename(one.arguments[0]).startswith(_PROGRAMS)]
 
 
 def find_server_unit(
@@ -198,7 +206,7 @@ def _is_trusted(pid: int) -> bool:
     with suppress(OSError):
         proc = Path("/proc", str(pid))
         is_installed = (proc / "exe").stat().st_uid in (0, os.geteuid())
-        is_server = (proc / "exe").readlink().name.startswith(("vault", "bao", "openbao"))
+        is_server = (proc / "exe").readlink().name.startswith(_PROGRAMS)
         return is_installed and is_server and (proc / "ns/user").samefile("/proc/self/ns/user")
     return False
 
