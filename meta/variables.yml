@@ -27,6 +27,7 @@ written:
   vault_quorum_result: Result of the role vault_quorum.
   dr_drill_part: Part of a drill that is running.
   vault_kit_secrets: In a kit, its encrypted values.
+  vault_kit_audit_shipping: In a kit, the log backends, host names and files of the audit log.
   vault_store_history: In a kit, the stores that the backups have left.
   vault_protect_agent: In a kit, the settings of the agents.
   vault_protect_store: In a kit, the options of the store for a CronJob.
@@ -92,7 +93,7 @@ playbooks:
   deploy_log_pipeline:
     roles: [fluent_bit]
     also: [log_pipeline_search, log_pipeline_backends, log_pipeline_hosts, log_pipeline_marker_file, log_pipeline_marker_format, log_pipeline_wait,
-           log_pipeline_query_host, log_pipeline_nodes, log_pipeline_retention]
+           log_pipeline_query_host, log_pipeline_nodes, log_pipeline_retention, vault_server_audit_file, host_detection_log_directory]
   deploy_monitoring:
     roles: [alertmanager_routes, monitoring_rules, vault_canary, watchdog]
     also: [monitoring_prometheus, monitoring_alertmanager, monitoring_ca_cert, monitoring_username, monitoring_password, monitoring_assess_skip,
@@ -282,8 +283,11 @@ playbooks:
       vault_server_tls_cert: "File on the controller with the new node's certificate. Default: the cluster's own PKI signs one."
       vault_server_tls_key: "File with its private key. Default: the certificate's file."
   review_lost_window:
+    also: [fluent_bit_primary, fluent_bit_secondary, fluent_bit_secrets, fluent_bit_config_directory, log_pipeline_search, vault_server_audit_file]
     variables:
-      vault_lost_window_sources: "Files and backends with the audit log, such as [{name: nodes, type: audit_file, url: /root/audit-logs}]."
+      vault_lost_window_sources: >-
+        Files and backends with the audit log, such as [{name: nodes, type: audit_file, url: /root/audit-logs}]. Default: the log backends of the Vault
+        nodes, and in a kit also its directory audit-logs.
       vault_lost_window_vault: Connection and login options for the restored cluster, as in the Vault modules. By default, VAULT_ADDR and your token.
       vault_kubernetes: NAMESPACE/STATEFULSET, if Vault runs in Kubernetes. It replaces the address.
       vault_ask_token: Set to true to prompt for a token before a repair, as a recovery kit does.

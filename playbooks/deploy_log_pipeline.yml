@@ -29,6 +29,14 @@
       register: __custodes_start
       tags: always
 
+    - name: Show whether the recovery kit lacks a backend
+      ansible.builtin.debug:
+        msg: "{{ __log_pipeline_kit_advice }}"
+      vars:
+        __log_pipeline_kit_advice: "{{ lookup('custodes.security_dr._audit_sources', 'kit_advice') }}"
+      run_once: true # noqa: run-once[task]
+      when: fluent_bit_state | default('present') != 'absent' and __log_pipeline_kit_advice | length > 0
+
 - name: Deploy the log pipeline
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: >-

@@ -25,6 +25,19 @@
       ansible.builtin.import_tasks: tasks/active_site.yml
       when: vault_kit_url is defined
 
+    # A node that is lost counts with its name in the inventory.
+    - name: Read the host names and the audit files of the nodes
+      custodes.security_dr._log_sources_info:
+        config_directory: "{{ fluent_bit_config_directory | default(omit) }}"
+      become: true
+      register: __vault_lost_window_node
+      failed_when: false
+      ignore_unreachable: true
+      when:
+        - group_names | intersect(['vault', 'vault_site_b']) | length > 0
+        - "'fluent_bit_primary' in hostvars[inventory_hostname]"
+        - vault_lost_window_sources is not defined and 'vault_lost_window_sources' not in hostvars['localhost']
+
 - name: Review the lost window
   hosts: localhost
   strategy: ansible.builtin.linear
@@ -38,6 +51,8 @@
     __vault_lost_window_has_times: >-
       {{ vault_lost_window_start is defined and vault_lost_window_end is defined and vault_lost_window_recovery is not defined }}
     __vault_lost_window_confirmation: "{{ vault_lost_window_confirm | default(__vault_lost_window_prompt.user_input) | default('') | string }}"
+    __vault_lost_window_sources: >-
+      {{ vault_lost_window_sources if vault_lost_window_sources is defined else lookup('custodes.security_dr._audit_sources', 'sources') }}
     __vault_lost_window_page: "{{ __vault_lost_window_directory }}/lost-window.html"
     __vault_lost_window_vault: >-
       {{ vault_lost_window_vault | default({}) | combine(__vault_pod_route | default({})) | custodes.security_dr.controller_connection
@@ -70,6 +85,11 @@
       register: __vault_kit_login
       when: vault_protect_previous_auth is defined
 
+    - name: Show the derived sources
+      ansible.builtin.debug:
+        msg: "{{ lookup('custodes.security_dr._audit_sources', 'summary') or 'No source was derived, because no Vault node has a log backend.' }}"
+      when: vault_lost_window_sources is not defined
+
     - name: Show where to follow the progress
       ansible.builtin.debug:
         msg: "The next step reads the audit log. To follow it: tail -F {{ __vault_lost_window_directory }}/progress.txt"
@@ -77,7 +97,7 @@
     - name: Compare the audit log with the restored cluster # noqa: jinja[spacing]
       custodes.security_dr.vault_lost_window_review:
         sources: >-
-          {{ vault_lost_window_sources | default([]) | custodes.security_dr.controller_connection(environment=false) | custodes.security_dr._operator_path }}
+          {{ __vault_lost_window_sources | custodes.security_dr.controller_connection(environment=false) | custodes.security_dr._operator_path }}
         recovery: "{{ omit if __vault_lost_window_has_times else __vault_lost_window_recovery }}"
         failover: "{{ omit if __vault_lost_window_has_times or vault_lost_window_recovery is defined else __vault_lost_window_failover }}"
         start: "{{ vault_lost_window_start | default(omit) }}"

@@ -53,7 +53,7 @@ def collect_hosts(task_vars: Mapping[str, Any], variable: str) -> list[Host]:
         facts = (variables.get(variable) or {}).get("host", {})
         if facts or name in nodes:
             url = read_set(variables, ["vault_api_addr"]).get("vault_api_addr", "")
-            hosts.append(describe_host(name, str(url), facts))
+            hosts.append(replace(describe_host(name, str(url), facts), is_node=name in nodes))
     return hosts
 
 

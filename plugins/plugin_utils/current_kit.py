@@ -23,6 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.action.internal.vault_reco
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import runner
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import audit_sources
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import copies
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import open_kit, write_kit
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
@@ -33,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protect
     choose_keys,
     list_gaps,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.audit_shipping import read_shipping
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory, read_edition
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
@@ -125,11 +127,23 @@ class CurrentKit:
 
     def write(self, password: str, options: Mapping[str, Any], *, check_mode: bool = False) -> dict[str, Any]:
         """Return the result of vault_recovery_kit. Raises CustodesError."""
-        request = build_request(self._variables, options, may_be_outdated=self.is_inside)
         cipher = VaultCipher(self._templar, password)
+        shipping, problems = self._describe_audit_shipping(cipher, options)
+        options = {**options, "variables": {**options["variables"], **shipping}}
+        request = build_request(self._variables, options, may_be_outdated=self.is_inside)
         if self._loss and write_kit(self.path, request, cipher, ROOT, check_mode=True)["changed"]:
             self.require_lasting_place()
-        return write_kit(self.path, request, cipher, ROOT, check_mode=check_mode)
+        result = write_kit(self.path, request, cipher, ROOT, check_mode=check_mode)
+        return {**result, "notes": [*result["notes"], *problems]}
+
+    def _describe_audit_shipping(
+        self, cipher: VaultCipher, options: Mapping[str, Any]
+    ) -> tuple[dict[str, Any], list[str]]:
+        """Return the kit's variable, and why it lacks a backend. A run without the outputs keeps those of the kit."""
+        current, problems = read_shipping(self._variables, options.get("audit_logs", ()))
+        in_kit = read_kit(self.path, cipher, options["cluster_id"])["variables"]
+        shipping = audit_sources.merge(current, in_kit.get(audit_sources.KIT_VARIABLE))
+        return {audit_sources.KIT_VARIABLE: shipping} if shipping["backends"] else {}, problems
 
     def advise_on_copies(self, password: str, before: Mapping[str, str]) -> list[str]:
         """Return what the user must do with the copies that have the fingerprint `before`. Raises CustodesError."""

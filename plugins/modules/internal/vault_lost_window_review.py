@@ -59,7 +59,9 @@ options:
         type: str
         default: ""
       match:
-        description: 'Glob patterns for fields of the log shipper, such as C({file: /var/log/vault/*}).'
+        description:
+          - 'Glob patterns for fields of the log shipper, such as C({file: /var/log/vault/*}).'
+          - In a list of patterns for one field, one must match.
         type: dict
       user:
         description: User for basic authentication.

@@ -27,7 +27,7 @@ GUIDE = (ROOT / "docs/guides/logs.md").read_text()
 EXAMPLES: list[dict[str, Any]] = [yaml.safe_load(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)]
 DOCUMENTED = set(re.findall(r"[CV]\((\w+)\)", (ROOT / "plugins/doc_fragments/log_pipeline.py").read_text()))
 SPECS = yaml.safe_load((ROOT / "roles/fluent_bit/meta/argument_specs.yml").read_text())["argument_specs"]["main"]
-DEFAULTS = role_defaults("fluent_bit")
+DEFAULTS = {**role_defaults("fluent_bit"), "fluent_bit_inputs": SPECS["options"]["fluent_bit_inputs"]["default"]}
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=",".join)

@@ -41,7 +41,7 @@ from ..backup.dependencies import read_login
 from ..backup.download import SNAPSHOT_API
 from ..snapshot.archive import SnapshotReader
 from ..snapshot.passport import Passport
-from .facts import UNREAD_CLUSTER, Certificate, Cluster, Login, Mount, Unknown, Voters
+from .facts import UNREAD_CLUSTER, AuditDevice, Certificate, Cluster, Login, Mount, Unknown, Voters
 from .places import PORTABLE_SEALS
 from .pods import observe_pods
 from .raft import AUTOPILOT, read_voters
@@ -166,15 +166,26 @@ def _read_with_login(
         whole_up_to = 0 if cluster.seal in PORTABLE_SEALS else MAX_DOWNLOAD
         keys = read(lambda _survey: read_present_keys(client, whole_up_to), f"read on {SNAPSHOT_API}")
         cluster = replace(cluster, keys=keys)
+    devices = read(lambda survey: _list_audit_devices(survey.read("sys/audit")), "read and sudo on sys/audit")
     read_pki = partial(read_deadlines, now=time.time(), has_namespaces=has_namespaces(cluster.product, cluster.version))
     return replace(
         cluster,
         voters=read(lambda survey: read_voters(survey.read, cluster.applied_index), f"read on {AUTOPILOT}"),
         mounts=mounts,
-        lacks_audit_device=read(lambda survey: not survey.read("sys/audit"), "read and sudo on sys/audit"),
+        lacks_audit_device=devices if isinstance(devices, Unknown) else not devices,
+        audit_devices=() if isinstance(devices, Unknown) else devices,
         login=Login() if lacks_mount else read(_read_recovery_login, login_permission),
         pki=mounts if isinstance(mounts, Unknown) else read(read_pki, "read on sys/mounts"),
     )
+
+
+def _list_audit_devices(devices: Mapping[str, Any]) -> list[AuditDevice]:
+    found = []
+    for name, device in devices.items():
+        path = sanitize(device, {"options": {"file_path": str}})["options"]["file_path"]
+        is_file = path.startswith("/") and not path.startswith("/dev/")
+        found.append(AuditDevice(name, path if is_file else ""))
+    return found
 
 
 def read_present_keys(client: VaultClient, whole_up_to: int = 0) -> Passport:

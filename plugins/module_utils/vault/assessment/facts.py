@@ -162,6 +162,14 @@ class Pods:
 
 
 @dataclass(frozen=True)
+class AuditDevice:
+    """An audit device. `file` is empty if it writes to a socket, to syslog or to the server's output."""
+
+    name: str
+    file: str = ""
+
+
+@dataclass(frozen=True)
 class Cluster:
     """The facts from the API of the cluster.
 
@@ -194,6 +202,7 @@ class Cluster:
     is_local: bool = False
     certificates: Sequence[Certificate | Unknown] = ()
     lacks_audit_device: bool | Unknown = False
+    audit_devices: Sequence[AuditDevice] = ()
     pki: Deadlines | Unknown = field(default_factory=Deadlines)
     applied_index: int = 0
     pods: Pods | None = None

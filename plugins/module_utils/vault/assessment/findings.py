@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from ...base.times import format_time
 from ...vault_api.products import OPENBAO, RESTORE_ADVISORIES, VAULT, find_restore_fix, parse_version
 from .agents import check_agents
+from .audit_log import check_audit_log
 from .estate import FAILS, SURVIVES, Estate, Finding
 from .facts import Certificate, Elector, Snapshot, Unknown
 from .growth import check_growth
@@ -34,6 +35,7 @@ def list_findings(estate: Estate) -> list[Finding]:
         check_pods,
         check_log_archives,
         _check_cluster,
+        check_audit_log,
         _check_version,
         _check_seal_key,
         check_pki,

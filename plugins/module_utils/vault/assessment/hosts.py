@@ -11,6 +11,7 @@ from pathlib import PurePath
 from typing import Any
 from urllib.parse import urlsplit
 
+from ...logs.host.shippers import Shippers
 from .facts import MISSING, RUNNING, UNSEEN
 
 
@@ -23,6 +24,9 @@ class Host:
         aliases: its other names, and its addresses.
         timer, archiver: the states of the snapshot timer, and of the service that archives the Raft log.
         is_leader_only: whether its agent skips the snapshot while another node leads.
+        is_node: whether the inventory has it in a group of Vault nodes.
+        audit_files: those that its server shows.
+        shippers: its log shippers, or None if it was not inspected.
     """
 
     name: str
@@ -31,6 +35,9 @@ class Host:
     timer: str = UNSEEN
     archiver: str = UNSEEN
     is_leader_only: bool = True
+    is_node: bool = False
+    audit_files: Sequence[str] = ()
+    shippers: Shippers | None = None
 
     def runs_peer(self, node_id: str, peer_host: str) -> bool:
         """Return whether a Raft peer is on this host. Names count only if the server's ID was not seen."""
@@ -42,8 +49,14 @@ class Host:
 def describe_host(name: str, url: str, facts: Mapping[str, Any]) -> Host:
     """Return a host from its API address and the facts of vault_protection_host_info. Both may be empty."""
     aliases = [urlsplit(url).hostname, facts.get("hostname"), *facts.get("addresses", ())]
-    node_id = facts.get("server", {}).get("node_id", "")
-    host = Host(name, node_id, list(filter(None, aliases)))
+    server = facts.get("server", {})
+    host = Host(
+        name,
+        server.get("node_id", ""),
+        list(filter(None, aliases)),
+        audit_files=server.get("audit_files", ()),
+        shippers=facts.get("shippers"),
+    )
     config = facts.get("configs", {}).get("snapshot")
     if not config:
         return host if _may_hide_agent(facts) else replace(host, timer=MISSING, archiver=MISSING)

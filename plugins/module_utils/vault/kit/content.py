@@ -19,6 +19,7 @@ from ...base.disk.files import explain, read_regular
 from ...base.errors import ConfigError, FileError
 from ...base.hiding.redaction import find_inline_secrets
 from ...base.text_files import decode_certificates, select_certificates
+from ...logs.backends.audit_sources import KIT_VARIABLE as AUDIT_SHIPPING
 from ...vault_api.seal import PUBLIC_OPTIONS
 from ...vault_api.sites.record import GROUPS
 from ..backup.recovery_kit import (
@@ -100,7 +101,7 @@ COLLECTION = "ansible_collections/custodes/security_dr"
 INVENTORY, DEFAULTS, VARIABLES = "inventory.yml", "group_vars/all/defaults.yml", "group_vars/all/kit.yml"
 PUBLIC_VARIABLES = "group_vars/all/cluster.yml"
 """Ansible reads this file before VARIABLES, which is encrypted and overrides it."""
-SEAL_CA = "seal-ca.pem"
+SEAL_CA, LOG_CA = "seal-ca.pem", "log-ca.pem"
 LOCK, RUNBOOKS = "meta/controller-requirements.lock", "docs/runbooks/disasters"
 UPDATE = ".update"
 """During an update, this directory has the previous collection. Ansible uses it until the new one is in place."""
@@ -259,6 +260,8 @@ class Content:
         if name == "vault_protect_agent":
             # Its paths belong to the agent's machine, and the keys of its labels are the user's text.
             return _sort_keys(value)
+        if name == AUDIT_SHIPPING:
+            return {**_sort_keys(value), "backends": list(map(self._convert_log_backend, value["backends"]))}
         if value and _FORBIDDEN.fullmatch(name):
             raise ConfigError(
                 f"Cannot write the recovery kit: it must hold no token, key share or seal key, but {name} is set. "
@@ -276,6 +279,17 @@ class Content:
             file = {"vault_recovery_ca_cert": VAULT_CA, "tls_ca_cert": SEAL_CA}.get(name, STORE_CA)
             return self._add_certificates(file, str(value))
         return _shorten(str(value)) if value and name in _OUTSIDE_FILES else value
+
+    def _convert_log_backend(self, backend: Mapping[str, Any]) -> dict[str, Any]:
+        """Its token is not one of Vault, so the kit may hold it."""
+        options = {name: backend[name] for name in sorted(backend) if backend[name] is not None}
+        if source := options.pop("ca_cert", None):
+            try:
+                options["ca_cert"] = self._add_certificates(LOG_CA, str(source))
+            except FileError:
+                # The backups matter more than the review.
+                self.warnings.append(f"The kit lacks the CA of a log backend, because {source} has no readable one.")
+        return options
 
     def _add_certificates(self, name: str, source: str) -> Template:
         """Add a CA file. `source` is its path, or the certificates from another machine."""
@@ -351,7 +365,6 @@ class Content:
             "vault_lost_window_vault": Template(
                 "{{ vault_secrets_vault | combine(vault_recovery_auth | default({})) }}"
             ),
-            "vault_lost_window_sources": [{"name": "nodes", "type": "audit_file", "url": refer_to("audit-logs")}],
         }
 
 

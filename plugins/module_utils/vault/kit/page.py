@@ -9,6 +9,7 @@ import shlex
 from collections.abc import Iterator
 
 from ...base.hiding.redaction import hide_url
+from ...logs.backends.audit_sources import KIT_VARIABLE as AUDIT_SHIPPING
 from ...pki.own_pki import list_sign_paths
 from ..node.server.saved import get_program_entry
 from ..stores.credentials import has_credentials
@@ -361,6 +362,8 @@ def _describe_audit_logs(content: Content) -> str:
         "`review-lost-window.yml` finds the lost changes in the old nodes' audit logs.\n"
         "It reads them from a directory `audit-logs`, which you create in this kit."
     )
+    if AUDIT_SHIPPING in content.variables:
+        text += "\nIt also reads the log backends with this kit's logins, so it works without that directory."
     paths = content.request.audit_logs
     if not (paths and content.hosts):
         return f"{text} Copy {', '.join(paths) or 'them'} there."

@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ...base.hiding.redaction import find_inline_secrets
+from ...logs.backends.audit_sources import KIT_VARIABLE as AUDIT_SHIPPING
 from ..backup.recovery_kit import Template
 from ..stores import STORES_SPEC
 
@@ -55,6 +56,8 @@ def is_secret(path: Sequence[str], value: object) -> bool:
     """Return whether a scalar must be encrypted. `path` has the name of its variable, and the keys below it."""
     if isinstance(value, bool):
         return False
+    if path[0] == AUDIT_SHIPPING:
+        return path[-1] in ("password", "token") or bool(find_inline_secrets(str(value)))
     if path[-1] in _KEY_IDS:
         return len(str(value)) >= _GENERATED_ID_LENGTH
     if path[-1] == "vault_failover_command":

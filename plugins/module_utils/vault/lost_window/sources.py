@@ -35,7 +35,7 @@ _PARSED_FIELDS = (
 
 
 class Source(NamedTuple):
-    """A set of files or a backend. `match` has a glob pattern for fields of the log shipper's records."""
+    """A set of files or a backend. `match` has a glob pattern, or a list, for fields of the shipper's records."""
 
     backend: Backend
     match: Mapping[str, Any]
@@ -47,10 +47,11 @@ class Source(NamedTuple):
 
     def accepts(self, entry: Entry) -> bool:
         """Return whether the entry matches the patterns."""
-        for name, pattern in self.match.items():
+        for name, given in self.match.items():
             *parents, last = name.split(".")
             value = entry.envelope.get(name, reduce(get_object, parents, entry.envelope).get(last))
-            if not fnmatchcase(str(value), str(pattern)):
+            patterns = given if isinstance(given, list) else [given]
+            if not any(fnmatchcase(str(value), str(pattern)) for pattern in patterns):
                 return False
         return True
 

@@ -20,6 +20,8 @@ from ...base.host import exporter
 from ...base.host.programs import find_installed
 from ...base.text_files import select_certificates
 from ...base.untrusted import load_json
+from ...logs.host.shippers import Shippers, inspect_shippers
+from ...logs.host.takeover import Service
 from ...services.needs import has_fapolicyd, read_systemd_version
 from ...vault_api.configuration import Configuration, is_true, list_config_paths
 from ...vault_api.products import parse_version, read_variable
@@ -32,6 +34,7 @@ from ..node.agent.jobs import ADDED_STORES, ADDED_STORES_FORMAT, SECRET_ID
 from ..node.agent.status import find_archiver_problem, find_timer_problem
 from ..node.agent.units import RESTORE_TEST, RESTORE_TEST_COMMAND
 from ..node.own_addresses import list_own_addresses
+from ..node.server.audit_files import list_audit_files
 from ..node.server.config import read_configuration
 from ..node.server.identity import read_identity
 from ..node.server.process import find_server_unit
@@ -63,6 +66,7 @@ class Server(TypedDict, total=False):
         seals: the public options of each seal, by its type.
         seal_ca: the certificates with which a transit seal verifies its cluster.
         plugin_config, audit_config: parts of the server's configuration, as HCL.
+        audit_files: those that it has open, or that its configuration declares.
         config_problem: why the configuration cannot be read, or "". The values from it are then unknown.
         is_in_container: whether the paths of the server mean other files on this host.
         join_name: the name that retry_join expects in the certificates of the other nodes, or "".
@@ -81,6 +85,7 @@ class Server(TypedDict, total=False):
     seal_ca: str
     plugin_config: str
     audit_config: str
+    audit_files: list[str]
     config_problem: str
     is_in_container: bool
     has_auto_join: bool
@@ -119,6 +124,7 @@ class Facts(TypedDict, total=False):
     has_program: bool
     sandbox_obstacle: str
     server: Server
+    shippers: Shippers
     configs: dict[str, dict[str, Any]]
     credentials: dict[str, str]
     timeout: str
@@ -169,6 +175,7 @@ def inspect_host(options: Mapping[str, Any], run: RunProgram) -> Facts:
         "has_program": any(map(find_installed, ("vault", "bao"))),
         "sandbox_obstacle": find_obstacle(),
         "server": _inspect_server(run, options["service"], options["port"]),
+        "shippers": inspect_shippers(Service(lambda command, _environment: run(command), "/")),
         "configs": {"snapshot": {}, "restore-test": {}},
         "credentials": {},
         "timeout": units.get("TimeoutStartSec", ""),
@@ -303,6 +310,7 @@ def _inspect_server(run: RunProgram, service: str | None, port: int) -> Server:
         "seal_ca": select_certificates("".join(certificates)),
         "plugin_config": read_plugin_config(process, config),
         "audit_config": read_audit_config(config),
+        "audit_files": list_audit_files(process),
         "config_problem": config_problem,
         "is_in_container": not is_same_program,
         "has_auto_join": config.has_auto_join,

@@ -1,0 +1,91 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Give review_lost_window its default sources, and say if a recovery kit lacks them."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+name: _audit_sources
+short_description: (Internal) Derive the sources of the audit log from the inventory and from a recovery kit
+description:
+  - This lookup is private to the collection, and can change in any release.
+author: the custodes.security_dr authors (@custodes)
+options:
+  _terms:
+    description:
+      - V(sources) for the option of the review, which has secrets, or V(summary) for lines without them.
+      - V(kit_advice) for a line if the recovery kit on the controller lacks a backend of the inventory.
+    type: list
+    elements: str
+    required: true
+"""
+
+EXAMPLES = r"""
+- name: Show the derived sources
+  ansible.builtin.debug:
+    msg: "{{ lookup('custodes.security_dr._audit_sources', 'summary') }}"
+"""
+
+RETURN = r"""
+_raw:
+  description: The sources, or the lines.
+  type: list
+  elements: list
+"""
+
+from pathlib import Path
+from typing import Any
+
+from ansible.plugins.lookup import LookupBase
+from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import (
+    read_public_variables,
+)
+from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import audit_sources
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends.audit_sources import KIT_VARIABLE
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.audit_shipping import read_shipping
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import choose_directory
+
+
+class LookupModule(LookupBase):  # type: ignore[misc]
+    """See DOCUMENTATION."""
+
+    def run(self, terms: list[str], variables: Any = None, **kwargs: Any) -> list[list[Any]]:  # noqa: ARG002
+        """Return one list."""
+        of_inventory, problems = read_shipping(variables)
+        if terms[0] == "kit_advice":
+            return [_advise_on_kit(Path(controller_path(choose_directory(variables))), of_inventory)]
+        of_kit = evaluate(self._templar, KIT_VARIABLE) if KIT_VARIABLE in variables else None
+        shipping = audit_sources.merge(of_inventory, of_kit)
+        backends = audit_sources.list_sources(shipping)
+        copies = _list_copies(has_backends=bool(backends)) if "vault_kit_url" in variables else []
+        if terms[0] == "sources":
+            return [[*copies, *backends]]
+        lines = [f"The source {one['name']} is {one['url']} ({one['type']})." for one in (*copies, *backends)]
+        if backends:
+            files, hosts = ", ".join(audit_sources.list_files(shipping)), ", ".join(shipping["hosts"])
+            lines.append(f"In the backends, only the lines of {files} from these host names count: {hosts}.")
+        return [[*lines, *problems]]
+
+
+def _advise_on_kit(path: Path, shipping: audit_sources.Shipping) -> list[str]:
+    """Only protect_vault has the kit's password, so it must add the backends that the inventory has gained since."""
+    try:
+        saved = read_public_variables(path).get(KIT_VARIABLE, {})
+    except FileError:
+        return []
+    known = {backend["url"] for backend in saved.get("backends", ())}
+    if all(backend["url"] in known for backend in shipping["backends"]):
+        return []
+    return [f"The recovery kit {path} lacks a log backend, which review_lost_window needs. Run protect_vault again."]
+
+
+def _list_copies(*, has_backends: bool) -> list[dict[str, str]]:
+    """Return the kit's directory for the nodes' own files. As the only source, it is also reported if it is missing."""
+    directory = controller_path("audit-logs")
+    if has_backends and not Path(directory).exists():
+        return []
+    return [{"name": "nodes", "type": "audit_file", "url": directory}]
