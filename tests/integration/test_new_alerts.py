@@ -35,6 +35,7 @@ from unit.closed_port import CLOSED
 from .test_monitoring_existing import SOURCE, STANDARD, plan
 
 WARNING, CRITICAL = "CertificateExpiring (warning)", "CertificateExpiring (critical)"
+UNSEALED = "vault_core_unsealed 1\n"
 
 
 @pytest.fixture(scope="module")
@@ -87,10 +88,7 @@ def read_stack(prometheus):
             set(),
             id="fresh CA for a month",
         ),
-        pytest.param(
-            "vault_core_unsealed 0\nvault_core_active 0", set(), {"VaultSealed", "VaultNoLeader"}, id="sealed"
-        ),
-        pytest.param("vault_host1_core_unsealed 1", {"VaultNoLeader (critical)"}, set(), id="host in the name"),
+        pytest.param("vault_core_unsealed 0\nvault_core_active 0", set(), {"VaultSealed"}, id="sealed"),
     ],
 )
 def test_an_unfit_alert_is_omitted_and_a_real_failure_is_announced(estate, metrics, omitted, announced):
@@ -98,6 +96,27 @@ def test_an_unfit_alert_is_omitted_and_a_real_failure_is_announced(estate, metri
     warnings = []
     assert plan(estate, warnings.append)["unfit"].keys() == omitted
     assert list_announced(warnings) == announced
+
+
+@pytest.mark.parametrize(
+    ("metrics", "is_announced", "is_silent"),
+    [
+        pytest.param(f"{UNSEALED}vault_core_active 1", False, False, id="leader"),
+        pytest.param(f"{UNSEALED}vault_core_active 0", False, True, id="standby"),
+        pytest.param("vault_host1_core_unsealed 1", False, True, id="host in the name"),
+        pytest.param(
+            f"{UNSEALED}vault_core_active 0\nvault_raft_rpc_appendEntries_count 7", True, False, id="quorum lost"
+        ),
+    ],
+)
+def test_the_alert_for_the_leader_is_installed_and_names_what_it_cannot_see(estate, metrics, is_announced, is_silent):
+    # A counter needs two samples to show that it has stopped.
+    estate.export(metrics)
+    estate.export(metrics)
+    warnings = []
+    assert not plan(estate, warnings.append)["unfit"]
+    assert ("VaultNoLeader" in list_announced(warnings)) == is_announced
+    assert any("VaultNoLeader (critical) cannot fire" in text for text in warnings) == is_silent
 
 
 @pytest.mark.parametrize("change", [{"threshold": "1h"}, {"enabled": True}, {"enabled": False}])

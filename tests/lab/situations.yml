@@ -194,10 +194,11 @@ situations:
 
   - alert: VaultNoLeader
     fault: Quorum is lost
-    near_miss: An election takes 30 s
+    near_miss: An election takes 30 s, and the new leader is no target
     job: vault
     series:
-      vault_core_active: [1, 0, "0 0 0 1"]
+      vault_core_active: [1, 0, 0]
+      vault_raft_rpc_appendEntries_count: ["+0", "+0", "+0 +0 +0 +5"]
 
   - alert: VaultMultipleLeaders
     fault: Two nodes with the same cluster label are active

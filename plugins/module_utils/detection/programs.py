@@ -73,7 +73,7 @@ def start(
     def work() -> _Results:
         proc = Proc(os.path.join(root, "proc"))
         yield _run("processes", lambda view: processes.scan(view, settings.processes, suspects, settings.idle), proc)
-        yield _run("listeners", lambda view: listeners.scan(view, settings.listeners, known_listeners), proc)
+        yield _run("listeners", lambda view: listeners.scan(view, settings.listeners, known_listeners, root), proc)
 
     return BackgroundScan(work, forks=settings.idle is None)
 

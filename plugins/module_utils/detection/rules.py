@@ -135,7 +135,8 @@ RULES = {
     ),
     "listener.unexpected": Rule(
         "high", "T1571",
-        "an open TCP or UDP port that is in neither the baseline nor the allowlist; info for a known packaged server",
+        "an open TCP or UDP port that is in neither the baseline nor the allowlist; info for a known packaged server, "
+        "and for a server that the collection has deployed",
         advice="Add the port to the allowlist with a reason, or find out who opened it.",
         false_positives="a new service without an entry in the allowlist",
     ),

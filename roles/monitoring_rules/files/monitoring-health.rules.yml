@@ -34,6 +34,14 @@ groups:
     expr: up{job="vault"} == 1 and on (cluster, namespace, job, instance) vault_core_active{job="vault"} == 1 or up{job="vault"} == 1 and on (namespace, job, instance) (vault_core_active{job="vault"} == 1 unless on (cluster, namespace, job, instance) up)
     labels:
       component: vault
+  - record: security:vault_following:info
+    expr: group by (cluster, namespace, job, instance) (vault_raft_rpc_appendEntries_count{job="vault"} and (irate(vault_raft_rpc_appendEntries_count{job="vault"}[1m]) > 0 or count_over_time(vault_raft_rpc_appendEntries_count{job="vault"}[1m]) == 1))
+    labels:
+      component: vault
+  - record: security:vault_leader_visible:info
+    expr: group by (cluster, namespace, job) (security:vault_active:info or vault_raft_rpc_appendEntries_count{job="vault"} and on (job, instance) vault_core_active{job="vault"} or (probe_http_status_code{job="vault-health"} == 200 or probe_http_status_code{job="vault-health"} == 472) and on (cluster, namespace) count by (cluster, namespace) (probe_http_status_code{job="vault-health"}) > 1 or last_over_time(security:vault_leader_visible:info[1d]) and on (cluster, namespace, job) up{job=~"vault|vault-health"})
+    labels:
+      component: vault
   - record: security:vault_unsealed:bool
     expr: up{job="vault"} * on (cluster, namespace, job, instance) group_left () min by (cluster, namespace, job, instance) (vault_core_unsealed{job="vault", exported_cluster!=""}) or up{job="vault"} * on (namespace, job, instance) group_left () min by (namespace, job, instance) (vault_core_unsealed{job="vault", cluster!=""} unless on (cluster, namespace, job, instance) up) or up{job="vault"} * on (cluster, namespace, job, instance) group_left () min by (cluster, namespace, job, instance) (vault_core_unsealed{job="vault"})
     labels:
@@ -307,7 +315,7 @@ groups:
       description: The node is running, but serves no requests. If it uses auto-unseal, the KMS is unreachable. Otherwise, the node was restarted or an operator sealed it.
       runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
   - alert: VaultNoLeader
-    expr: count by (cluster, namespace) (up{job="vault"} == 1) unless on (cluster, namespace) security:vault_active:info or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} > 0) unless on (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200 or probe_http_status_code{job="vault-health"} == 472)
+    expr: (count by (cluster, namespace) (up{job="vault"} == 1 and on (cluster, namespace, job) security:vault_leader_visible:info) unless on (cluster, namespace) security:vault_active:info or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} > 0 and on (cluster, namespace, job) (security:vault_leader_visible:info or probe_http_status_code{job="vault-health"} == 474)) unless on (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200 or probe_http_status_code{job="vault-health"} == 472)) unless on (cluster, namespace) security:vault_following:info
     for: 30s
     labels:
       severity: critical

@@ -1659,6 +1659,7 @@ tests:
       - {series: 'up{job="vault", namespace="a", instance="v1"}', values: 1x2}
       - {series: 'vault_core_active{job="vault", namespace="a", instance="v1"}', values: 1x2}
       - {series: 'up{job="vault", namespace="b", instance="v2"}', values: 1x2}
+      - {series: 'vault_core_active{job="vault", namespace="b", instance="v2"}', values: 1 0 0}
       - {series: 'alertmanager_config_hash{job="alertmanager", namespace="a", instance="m1"}', values: 1x2}
       - {series: 'alertmanager_config_hash{job="alertmanager", namespace="b", instance="m2"}', values: 2x2}
       - {series: 'up{job="fluent-bit", cluster="b", instance="f"}', values: 1x2}

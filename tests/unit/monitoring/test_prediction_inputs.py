@@ -9,7 +9,10 @@ from datetime import datetime
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import Route
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import (
+    Route,
+    parse_config,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.time_intervals import (
     find_wait,
 )
@@ -80,6 +83,31 @@ def test_relabeling(step, expected):
         "alerting": {"alert_relabel_configs": [step]},
     }
     assert relabel(config, {"env": "prod"}) == expected
+
+
+@pytest.mark.parametrize(
+    ("regex", "action", "alert", "expected"),
+    [
+        ("null", "drop", {"env": "prod"}, None),
+        ("null", "drop", {"team": "null"}, {"team": "null"}),
+        ("null", "replace", {}, {"team": "ops"}),
+        ('""', "drop", {"env": "prod"}, None),
+        ('"null"', "drop", {"env": "prod"}, {"env": "prod"}),
+        ('"null"', "drop", {"team": "null"}, None),
+    ],
+)
+def test_prometheus_prints_an_empty_regex_as_null(regex, action, alert, expected):
+    printed = f"""\
+alerting:
+  alert_relabel_configs:
+  - source_labels: [team]
+    separator: ;
+    regex: {regex}
+    target_label: team
+    replacement: ops
+    action: {action}
+"""
+    assert relabel(parse_config(printed), alert) == expected
 
 
 @pytest.mark.parametrize(

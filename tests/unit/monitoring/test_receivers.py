@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.marked_alert import (
     choose_alert,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.receipts import build_receipt
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import route_alert
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment import delivery
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.outcomes import Outcome
@@ -48,8 +49,9 @@ def configure(*routes, **sections):
     return {"route": to("null", group_by=["alertname"], routes=routes), "receivers": receivers, **sections}
 
 
-def simulate(config, counts, alerts=()):
+def simulate(config, counts, alerts=(), loaded_at=1):
     lines = [f"alertmanager_{name}_total{{{key}}} {n}" for key in counts for name, n in zip(NAMES, counts[key])]
+    lines.append(f"alertmanager_config_last_reload_success_timestamp_seconds {loaded_at}")
     counters = read_counters(lambda *_request: (200, "\n".join(lines)), "") if counts else None
     return Notifier("http://a", 0, "", 0, [], list(alerts), counters=counters, config=config)
 
@@ -73,6 +75,25 @@ def test_counters_prove_only_their_own_receiver(receiver, instances, health):
     config = configure(to(receiver))
     stack = SimpleNamespace(notifiers=[simulate(config, counts) for counts in instances], identities={})
     assert Receivers(stack, DAY).judge(stack.notifiers[0], *route_alert(config, {})).health.name == health
+
+
+@pytest.mark.parametrize(
+    ("labels", "counts", "loaded_at", "health"),
+    [
+        pytest.param(PAGER, (1, 0, 1, 0), 1, "PROVEN", id="own counters"),
+        pytest.param(PAGER, (2, 1, 2, 1), 1, "DOUBTFUL", id="a later failure"),
+        pytest.param(PAGER, (0, 0, 0, 0), 2, "UNTRIED", id="a reload has erased that failure"),
+        pytest.param(HOOK, (1, 0, 1, 0), 2, "PROVEN", id="shared counters outlast a reload"),
+    ],
+)
+def test_a_receipt_ends_with_its_counters(labels, counts, loaded_at, health):
+    config = configure(to("pager"))
+    receipt = build_receipt("pager", "webhook", 0, simulate(config, {labels: (1, 0, 1, 0)}).counters)
+    matchers = [{"name": name, "value": value} for name, value in receipt.items()]
+    notifier = simulate(config, {labels: counts}, loaded_at=loaded_at)
+    notifier.expired_silences = [{"matchers": matchers, "startsAt": "2026-07-01T00:00:00Z"}]
+    stack = SimpleNamespace(notifiers=[notifier], identities={})
+    assert Receivers(stack, DAY).judge(notifier, *route_alert(config, {})).health.name == health
 
 
 @pytest.mark.parametrize(("days", "health"), [(1, "DOUBTFUL"), (6, "UNPROVEN")])

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keep a receipt for each unit and program that the collection writes on a host with host detection.
+"""Keep a receipt for each unit, program and logrotate file that the collection writes on a host with host detection.
 
 The scanner reports no file that matches its receipt, and a scanner that differs from its receipts counts as changed.
 A missing receipt only causes a finding, so no error here may stop a deployment or a recovery.
@@ -29,7 +29,7 @@ REMOVED = "removed"
 ROOT = ""
 """Tests replace the root directory of the writers."""
 
-_WATCHED = ("/etc/systemd/", "/run/systemd/", "/usr/", "/lib/", "/bin/", DETECTION_CONFIG)
+_WATCHED = ("/etc/systemd/", "/run/systemd/", "/etc/logrotate.d/", "/usr/", "/lib/", "/bin/", DETECTION_CONFIG)
 _UNKNOWN = "unknown"
 
 

@@ -89,6 +89,7 @@ KNOWN_LISTENERS = """
 /usr/*bin/libvirtd                       libvirt-daemon                           tcp/16514,packet
 /usr/bin/prometheus                      prometheus,prometheus2,golang-github-prometheus* tcp/9090
 /usr/bin/*node[-_]exporter               *node[-_]exporter                        tcp/9100
+/usr/bin/*blackbox[-_]exporter           *blackbox[-_]exporter                    tcp/9115
 /usr/bin/*alertmanager                   *alertmanager                            tcp/9093-9094,udp/9094
 /usr/*/grafana*                          grafana,grafana-enterprise               tcp/3000
 /usr/bin/vault                           vault,vault-enterprise*                  tcp/8200-8201

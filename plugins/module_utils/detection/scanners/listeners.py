@@ -26,6 +26,7 @@ from ..limits.slots import Quota
 from . import applications
 from .known_listeners import KNOWN_LISTENERS
 from .origins import Origin, OriginFinder
+from .own_services import OwnServices
 from .random_ports import DETAIL, VacatedPorts, format_detail, list_covering_details
 from .signs import DELETED, UPDATE_SUFFIX, get_program
 
@@ -161,18 +162,32 @@ def _parse_network(value: Optional[str]) -> Union[Network, str, None]:
     return network.max_prefixlen // 8, int(network.network_address), int(network.netmask)
 
 
-def scan(proc: Proc, options: Options, known: Collection[str] = ()) -> Scan:
+def scan(proc: Proc, options: Options, known: Collection[str] = (), root: str = "/") -> Scan:
     """Find listeners that are not allowed. There is one finding per protocol, port, program and user.
 
     Args:
         known: the listeners in the baseline, as `list_records` or `get_identity` returns them.
+        root: the host's root directory.
     """
     open_sockets, blind_spots = proc.network.list_listeners()
     suspects = [
         sock for sock in dict.fromkeys(_select_sockets(proc, open_sockets, options)) if not _is_allowed(sock, options)
     ]
     findings = _OwnerChecker(proc, options, known, open_sockets, blind_spots).findings(suspects) if suspects else []
-    return Scan([*options.expired, *findings], blind_spots)
+    services = OwnServices(proc, root)
+    explained = [_explain_own_service(finding, services) for finding in findings]
+    return Scan([*options.expired, *explained], blind_spots)
+
+
+def _explain_own_service(finding: Finding, services: OwnServices) -> Finding:
+    """Lower the severity of a port that a server of the collection's playbooks has opened."""
+    pid = finding.evidence.get("pid")
+    is_port = finding.evidence["protocol"] in ("tcp", "udp")
+    unit = services.find_unit(str(pid)) if pid and is_port else ""
+    if not unit:
+        return finding
+    summary = f"{finding.summary} This is expected: a playbook of the collection has set up {unit}."
+    return finding._replace(severity="info", summary=summary, key=(*finding.key, "deployed"), unless_packaged=())
 
 
 def get_identity(key: Sequence[str]) -> str:

@@ -3,9 +3,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Read an Alertmanager's counters of notifications. They begin with its process, and carry no time.
 
-All receivers of one type share them, unless Alertmanager has the feature flag receiver-name-in-metrics.
+All receivers of one type share them, unless Alertmanager has the feature flag receiver-name-in-metrics. With that flag,
+each reload sets them to 0.
 
-Source: Alertmanager's RetryStage in notify/.
+Source: Alertmanager's RetryStage and Metrics.InitializeFor in notify/.
 """
 
 from __future__ import annotations
@@ -39,10 +40,11 @@ class Counts(NamedTuple):
 
 
 class Counters(NamedTuple):
-    """The counters at one moment. `process` changes with a restart."""
+    """The counters at one moment. `process` changes with a restart, and `loaded_at` also with a reload."""
 
     samples: Sequence[Sample]
     process: str = ""
+    loaded_at: str = ""
 
     @property
     def has_receiver_names(self) -> bool:
@@ -70,5 +72,11 @@ def read_counters(send: Send, url: str) -> Counters:
         samples.append(Sample(labels, float(number)))
     if status != 200 or not samples:
         raise AlertingError(f"{url}/metrics returned HTTP {status} without notification counters.")
-    process = re.search(r"(?m)^process_start_time_seconds (\S{1,40})$", text)
-    return Counters(samples, process[1] if process else "")
+    process = _find_value(text, "process_start_time_seconds")
+    loaded_at = _find_value(text, "alertmanager_config_last_reload_success_timestamp_seconds")
+    return Counters(samples, process, loaded_at)
+
+
+def _find_value(text: str, metric: str) -> str:
+    found = re.search(rf"(?m)^{metric} (\S{{1,40}})$", text)
+    return found[1] if found else ""

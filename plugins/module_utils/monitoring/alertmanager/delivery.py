@@ -26,7 +26,7 @@ from ...base.times import parse_exact_time
 from ...base.untrusted import DataError, check_types, check_value_count, load_json
 from ..prometheus.matchers import Labels
 from .api import Alertmanager, Receiver, Send, filter_by_labels, wait_for
-from .counters import Counts, read_counters
+from .counters import Counters, Counts, read_counters
 from .marked_alert import ALERT_NAME, MarkedAlert, choose_alert
 from .own import HEARTBEAT_ALERTS, TEST_LABEL, TEST_SECONDS, encode_receiver
 from .receipts import build_receipt, store_receipt
@@ -316,8 +316,9 @@ class DeliveryTest:
     def _store_receipts(self, name: str, kinds: Iterable[str]) -> str:
         """Return the problem, or "". The delivery has worked in either case."""
         try:
-            for kind, counts in self._read_counts([name], kinds).items():
-                store_receipt(self._send, build_receipt(name, kind, self._started_at, counts.failed_requests))
+            counters = self._read_counters()
+            for kind in kinds:
+                store_receipt(self._send, build_receipt(name, kind, self._started_at, counters))
         except AlertingError as error:
             return f"Cannot record the result for assess_monitoring: {error}"
         return ""
@@ -381,6 +382,10 @@ class DeliveryTest:
             raise AlertingError(f"{error} The {ALERT_NAME} alerts expire within {ALERT_SECONDS} s.") from error
 
     def _read_counts(self, receivers: Sequence[str], kinds: Iterable[str]) -> dict[str, Counts]:
+        counters = self._read_counters()
+        return {kind: counters.select(kind, receivers) for kind in kinds}
+
+    def _read_counters(self) -> Counters:
         counters = read_counters(self._send, self._url)
         if self._process not in (None, counters.process):
             raise AlertingError(
@@ -389,7 +394,7 @@ class DeliveryTest:
             )
         self._process = counters.process
         self._has_receiver_names = counters.has_receiver_names
-        return {kind: counters.select(kind, receivers) for kind in kinds}
+        return counters
 
     def _find_alerts(self, matcher: str) -> Any:
         return self._get(f"/api/v2/alerts?filter={quote(matcher)}", _ALERTS)

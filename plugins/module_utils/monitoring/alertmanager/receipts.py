@@ -5,7 +5,7 @@
 
 Shared counters cannot show which receiver has accepted a notification. A silence is the only record that Alertmanager
 stores for a client, so a receipt is an expired silence that matches no alert. It has the number of failed requests, so
-any later failure ends it.
+any later failure ends it. Where a reload sets that number to 0, it also has the time of the last reload.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from ...base.times import format_exact_time, parse_exact_time
 from ...base.untrusted import DataError, load_json
 from ..prometheus.matchers import Labels, require
 from .api import Send
+from .counters import Counters
 from .routing import iter_silence_matchers
 
 FORMAT = 1
@@ -27,15 +28,18 @@ RETENTION_SECONDS = 5 * 86400
 """Alertmanager's default --data.retention, after which it deletes an expired silence."""
 
 
-def build_receipt(receiver: str, kind: str, started_at: float, failed_requests: int) -> Labels:
+def build_receipt(receiver: str, kind: str, started_at: float, counters: Counters) -> Labels:
     """Return the receipt for one integration type. `started_at` identifies the process of Alertmanager."""
-    return {
+    receipt = {
         "format": str(FORMAT),
         "delivery_test_passed": receiver,
         "integration": kind,
         "started_at": f"{started_at:.3f}",
-        "failed_requests": str(failed_requests),
+        "failed_requests": str(counters.select(kind, [receiver]).failed_requests),
     }
+    if counters.has_receiver_names:
+        receipt["loaded_at"] = counters.loaded_at or "unknown"
+    return receipt
 
 
 def store_receipt(send: Send, receipt: Labels) -> None:

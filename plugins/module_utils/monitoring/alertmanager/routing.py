@@ -28,6 +28,7 @@ else:
 _INHERITED = {"receiver": "", "group_wait": "30s", "group_interval": "5m", "repeat_interval": "4h", "group_by": ()}
 _SILENCE_OPERATORS = {(True, False): "=", (False, False): "!=", (True, True): "=~", (False, True): "!~"}
 _MAX_EXAMPLES = 3
+_EMPTY_REGEX = re.compile(r"(?m)^([ -]*regex: )null$")
 _parse_matchers = lru_cache(maxsize=4096)(parse_matchers)
 
 
@@ -62,6 +63,8 @@ def select_routing(config: str) -> str:
 
 def parse_config(text: str) -> Any:
     """Return the YAML that a server has printed, with each scalar as text. Needs PyYAML. Raises AlertingError."""
+    # Prometheus prints an empty regular expression as null. It puts the word "null" in quotes.
+    text = _EMPTY_REGEX.sub(r'\1""', text)
     try:
         return yaml.load(text, yaml.BaseLoader)  # noqa: S506 - this loader builds only text
     except (yaml.YAMLError, ValueError, RecursionError):

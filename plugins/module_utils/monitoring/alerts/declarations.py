@@ -17,7 +17,7 @@ RuleFile = Mapping[str, Any]
 GROUPS = ("monitoring-health", "vault-snapshot", "host-detection", "dr-drill", "vault-canary")
 OWN_KEYS = (
     *("threshold", "expr_if_overridden", "needs", "unmet_if", "per", "detection_seconds", "watches", "pods"),
-    *("separate_rule", "is_demanded"),
+    *("silent_if", "separate_rule", "is_demanded"),
 )
 """The keys that Prometheus does not know."""
 _RUNBOOKS = "https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts"

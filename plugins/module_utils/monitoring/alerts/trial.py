@@ -5,6 +5,8 @@
 
 An alert that would fire is unfit if the estate lacks what it `needs`. Any other one reports a real failure. To omit it
 would hide that failure and all later ones, so the trial only announces it.
+
+An alert with `silent_if` cannot fire without what it needs. It is always installed, and the trial names what it misses.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ def reduce_rule(rule: Rule) -> Rule:
     """Return the part of a declaration that the trial reads. The operator's other labels are not checked yet."""
     if "record" in rule:
         return rule
-    keys = ("alert", "expr", "threshold", "needs", "unmet_if", "is_demanded")
+    keys = ("alert", "expr", "threshold", "needs", "unmet_if", "silent_if", "is_demanded")
     labels = {name: value for name, value in rule["labels"].items() if name in ("severity", "component")}
     return {"labels": labels, **{key: rule[key] for key in keys if key in rule}}
 
@@ -61,7 +63,7 @@ class Trial:
         self._expected_targets = expected_targets
 
     def find_unfit_alerts(self, plan: Plan, components: Collection[str], warn: Callable[[str], None]) -> dict[str, str]:
-        """Return the reason for each new rule to omit, and warn about each other one that would fire."""
+        """Return the reason for each new rule to omit, and warn about each other one that would or cannot fire."""
         unfit = {}
         for component, rule in self._iter_alerts():
             if component not in (DEFAULT_COMPONENT, *components) or not self._is_new(rule):
@@ -71,6 +73,7 @@ class Trial:
             try:
                 firing = self._evaluate(rule, plan)
                 misfits = self._find_misfits(rule, plan) if firing and may_omit else set()
+                unwatched = self._find_unwatched(rule, plan)
             except AlertingError as error:
                 # This ends the run if the server fails every query.
                 self._server.query("vector(1)")
@@ -83,12 +86,14 @@ class Trial:
                     f"The new alert {title} matches {join_names(firing)} now. If that lasts, it fires once it is "
                     "installed. Follow its runbook, or silence it."
                 )
+            if unwatched:
+                warn(f"The alert {title} cannot fire for {join_names(unwatched)} yet. It needs {rule['needs']}.")
         return unfit
 
     def find_obstacle(self, before: Plan, after: Plan) -> str:
         """Return why an installed alert does not fit the further job of the second plan, or ""."""
         for _component, rule in self._iter_alerts():
-            if "needs" not in rule or self._is_new(rule) or not self._evaluate(rule, after):
+            if not _may_misfit(rule) or self._is_new(rule) or not self._evaluate(rule, after):
                 continue
             if misfits := self._find_misfits(rule, after) - self._find_misfits(rule, before):
                 return f"{rule['alert']} does not fit: {_explain(rule, misfits)}"
@@ -109,9 +114,14 @@ class Trial:
         return installed < wanted and rule["labels"]["severity"] not in installed
 
     def _find_misfits(self, rule: Rule, plan: Plan) -> set[str]:
-        if "needs" not in rule:
+        if not _may_misfit(rule):
             return set()
         return self._evaluate({**rule, "expr": rule.get("unmet_if", rule["expr"])}, plan)
+
+    def _find_unwatched(self, rule: Rule, plan: Plan) -> set[str]:
+        if "silent_if" not in rule:
+            return set()
+        return self._evaluate({**rule, "expr": rule["silent_if"]}, plan)
 
     def _evaluate(self, rule: Rule, plan: Plan) -> set[str]:
         """Return the labels of each result, except for the jobs that Prometheus does not scrape yet."""
@@ -133,9 +143,14 @@ def list_untried_alerts(source: RuleFile, scraped: Collection[str]) -> set[str]:
     """Return the alerts whose needs no trial can check while only these kinds have a job."""
     records = _list_records(source)
     kinds = {
-        one["alert"]: find_jobs(inline_records(one["expr"], records)) for one in list_rules(source) if "needs" in one
+        one["alert"]: find_jobs(inline_records(one["expr"], records)) for one in list_rules(source) if _may_misfit(one)
     }
     return {alert for alert, jobs in kinds.items() if jobs and jobs.isdisjoint(scraped)}
+
+
+def _may_misfit(rule: Rule) -> bool:
+    """Return whether the alert can fire merely because the estate lacks what it needs."""
+    return "needs" in rule and "silent_if" not in rule
 
 
 def _list_records(source: RuleFile) -> list[Rule]:

@@ -72,11 +72,12 @@ class Receivers:
         if not counters:
             return Finding(Health.UNTRIED, f"The counters at {notifier.url}/metrics cannot be read.")
         counts = counters.select(kind, [receiver])
-        receipt = build_receipt(receiver, kind, notifier.started_at, counts.failed_requests)
+        receipt = build_receipt(receiver, kind, notifier.started_at, counters)
         if tested_at := find_receipt(notifier.expired_silences, receipt):
             return Finding(Health.PROVEN, f"Its {kind} integration passed a test alert at {format_time(tested_at)}.")
         if not counts.started:
-            return Finding(Health.UNTRIED, f"{notifier.url} has sent it no {kind} notification since it started.")
+            since = "it loaded its configuration" if counters.has_receiver_names else "it started"
+            return Finding(Health.UNTRIED, f"{notifier.url} has sent it no {kind} notification since {since}.")
         is_shared = not counters.has_receiver_names and shares_type(notifier.config, receiver, kind)
         evidence = (
             f"Requests by {kind} from {notifier.url}: {counts.accepted} accepted, {counts.failed_requests} failed."

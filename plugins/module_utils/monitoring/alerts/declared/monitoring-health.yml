@@ -84,6 +84,28 @@ rules:
       and on (namespace, job, instance) (vault_core_active{job="vault"} == 1 unless on (cluster, namespace, job, instance) up)
     labels: {component: vault}
 
+  # The standby nodes that a Raft leader has reached since their previous scrape. That leader need not be a target. A counter with
+  # a single sample has just appeared.
+  - record: security:vault_following:info
+    expr: >-
+      group by (cluster, namespace, job, instance) (vault_raft_rpc_appendEntries_count{job="vault"}
+      and (irate(vault_raft_rpc_appendEntries_count{job="vault"}[$window]) > 0
+      or count_over_time(vault_raft_rpc_appendEntries_count{job="vault"}[$window]) == 1))
+    labels: {component: vault}
+
+  # The clusters whose targets can show the loss of the leader. For scrapes, a target has been the leader, or counts the leader's
+  # Raft messages. Without disable_hostname, vault_core_active is missing, and no leader would be recognized. A probe sees no Raft
+  # messages, so the leader must have been one of several addresses: a single one may be a load balancer, or one node of many.
+  # The rule keeps its own last value while the cluster has targets, so that an outage of any length does not end the evidence.
+  - record: security:vault_leader_visible:info
+    expr: >-
+      group by (cluster, namespace, job) (security:vault_active:info
+      or vault_raft_rpc_appendEntries_count{job="vault"} and on (job, instance) vault_core_active{job="vault"}
+      or (probe_http_status_code{job="vault-health"} == 200 or probe_http_status_code{job="vault-health"} == 472)
+      and on (cluster, namespace) count by (cluster, namespace) (probe_http_status_code{job="vault-health"}) > 1
+      or last_over_time(security:vault_leader_visible:info[1d]) and on (cluster, namespace, job) up{job=~"vault|vault-health"})
+    labels: {component: vault}
+
   # The seal state of each target. A node without cluster_name also exports a series from before it knew its cluster's name, and
   # never updates that series. The first two terms therefore prefer a series with the name, in `exported_cluster` or in `cluster`.
   - record: security:vault_unsealed:bool
@@ -542,12 +564,15 @@ rules:
 
   # Vault adds a `cluster` label to only some of its metrics, so the rule uses the label of the scrape target. Status 472 means
   # the active node of a disaster recovery secondary. Status 474 means a standby node that cannot reach its leader. On Kubernetes,
-  # each namespace has its own cluster.
+  # each namespace has its own cluster. Standby nodes alone prove nothing, because their leader may be no target.
   - alert: VaultNoLeader
     expr: >-
-      count by (cluster, namespace) (up{job="vault"} == 1) unless on (cluster, namespace) security:vault_active:info
-      or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} > 0)
-      unless on (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200 or probe_http_status_code{job="vault-health"} == 472)
+      (count by (cluster, namespace) (up{job="vault"} == 1 and on (cluster, namespace, job) security:vault_leader_visible:info)
+      unless on (cluster, namespace) security:vault_active:info
+      or count by (cluster, namespace) (probe_http_status_code{job="vault-health"} > 0
+      and on (cluster, namespace, job) (security:vault_leader_visible:info or probe_http_status_code{job="vault-health"} == 474))
+      unless on (cluster, namespace) (probe_http_status_code{job="vault-health"} == 200 or probe_http_status_code{job="vault-health"} == 472))
+      unless on (cluster, namespace) security:vault_following:info
     for: 30s
     labels: {severity: critical, component: vault}
     annotations:
@@ -555,8 +580,11 @@ rules:
       description: >-
         {{ $value }} of its nodes answer, but none of them is active: quorum is lost, or no election succeeds. Vault
         serves no requests.
-    needs: disable_hostname in Vault's telemetry block
-    unmet_if: up{job="vault"} and on (job, instance) {__name__=~"vault_.+_core_unsealed"} unless on (job, instance) vault_core_active
+    needs: each node of an initialized cluster as a target, and disable_hostname in Vault's telemetry block
+    silent_if: >-
+      group by (cluster, namespace, job) ((up{job="vault"} == 1 or probe_http_status_code{job="vault-health"} > 0)
+      unless on (cluster, namespace) (security:vault_leader_visible:info or probe_http_status_code{job="vault-health"} == 474))
+    detection_seconds: 10
 
   - alert: VaultMultipleLeaders
     expr: >-
