@@ -35,7 +35,7 @@ def operator(tmp_path):
 
 def list_alerts(operator, receiver):
     notifications = operator.lab.receiver.arrived(f"{receiver}/alerts")
-    return {alert["labels"]["alertname"] for one in notifications for alert in one["alerts"]}
+    return {alert["labels"]["alertname"] for one in notifications for alert in one.body["alerts"]}
 
 
 def start_vault(operator):
@@ -99,4 +99,4 @@ def test_rollout(operator):
     expected = {"VaultSealed", "LokiNotReady", "HostDetectionFinding"}
     # The scanner's own timer runs every five minutes.
     wait_for("the pager has all three", lambda: expected <= list_alerts(operator, "pager"), 480)
-    assert "xmrig" in json.dumps(receiver.arrived("hooks/security"))
+    assert "xmrig" in json.dumps([one.body for one in receiver.arrived("hooks/security")])

@@ -45,7 +45,8 @@ fluent_bit_local_max_bytes: "{{ lookup('custodes.security_dr.renamed', 'fluent_b
 fluent_bit_local_keep: "{{ lookup('custodes.security_dr.renamed', 'fluent_bit_local_keep', default=10) }}"
 
 # Metrics listen address. If empty, Fluent Bit listens on 127.0.0.1 on hosts and 0.0.0.0 in pods.
-fluent_bit_metrics_listen: ""
+# If monitoring_rules_install derives its targets, a host listens on all addresses by default.
+fluent_bit_metrics_listen: "{{ __fluent_bit_derived.settings.fluent_bit_metrics_listen | default('') }}"
 fluent_bit_metrics_port: 2020
 
 # Configuration format: yaml or classic.

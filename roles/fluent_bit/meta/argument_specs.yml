@@ -101,7 +101,9 @@ argument_specs:
         type: int
         default: 10
       fluent_bit_metrics_listen:
-        description: Metrics listen address. If empty, Fluent Bit listens on C(127.0.0.1) on hosts and C(0.0.0.0) in pods.
+        description: >-
+          Metrics listen address. If empty, Fluent Bit listens on C(127.0.0.1) on hosts and C(0.0.0.0) in pods.
+          If C(monitoring_rules_install) derives its targets, a host listens on all addresses by default.
         type: str
         default: ""
       fluent_bit_metrics_port:

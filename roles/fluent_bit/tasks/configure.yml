@@ -4,6 +4,11 @@
     config_directory: "{{ fluent_bit_config_directory }}"
   register: __fluent_bit_defaults
 
+- name: Derive the address of the metrics
+  custodes.security_dr._derive:
+    step: fluent_bit
+  register: __fluent_bit_derived
+
 - name: Find the log sources
   ansible.builtin.import_tasks: inputs.yml
   when: fluent_bit_state == 'present'
