@@ -17,7 +17,10 @@ import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, zipapp
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import job as canary
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import login
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary.requests import Steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from lab import Lab
 from lab.canary import enable_audit, follow_guide, write_config
 from lab.vault import VaultCluster
@@ -168,3 +171,22 @@ def test_stopped_process_fails_the_login_and_the_heartbeat(
     finally:
         site.cluster.nodes[0].resume()
     assert [len(lab.receiver.arrived(name)) for name in ("canary", "canary/fail")] == [1, 1]
+
+
+def test_a_created_login_can_do_all_steps_and_is_the_only_one_of_its_host(site):
+    admin = VaultClient(Connection.from_options(site.config["vault"]), site.cluster.root_token)
+    steps = {"read_path": "custodes-canary/other", "write_path": "custodes-canary/write/Host.1"}
+    paths = login.Paths(*steps.values(), site.config["certificate_path"], site.config["credential_path"])
+    assert login.grant(admin, "Host.1", paths, None, write=False) == (True, None, None, None)
+    lost = login.grant(admin, "Host.1", paths, None, write=True)
+    granted = login.grant(admin, "Host.1", paths, "unknown", write=True)
+    assert not login.grant(admin, "Host.1", paths, granted.secret_id, write=True).changed
+
+    def run(secret_id):
+        options = {"mount_point": login.AUTH_MOUNT, "role_id": granted.role_id, "secret_id": secret_id}
+        return site.run(vault={**site.config["vault"], **options}, **steps)["problem"]
+
+    assert not run(granted.secret_id)
+    assert run(lost.secret_id)
+    login.revoke(admin, "Host.1")
+    assert run(granted.secret_id)
