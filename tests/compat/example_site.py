@@ -6,6 +6,7 @@
 S3, the KMS, Loki, the renewal of Loki's certificates and the receivers are simulated.
 """
 
+import hashlib
 import json
 import os
 import re
@@ -74,7 +75,12 @@ def _build_vendor_repository(directory):
     """Pack the lab's Vault and Fluent Bit as the packages of their makers have them, without units or scripts."""
     (directory / "vault/usr/bin").mkdir(parents=True)
     shutil.copy(binary(VAULT), directory / "vault/usr/bin/vault")
-    portable_fluent_bit(directory / "fluent-bit/opt/fluent-bit/bin")
+    # The loader searches /usr/lib last, so a host takes from there only the libraries that it lacks.
+    libraries = portable_fluent_bit(directory / "fluent-bit/usr/lib")
+    (directory / "fluent-bit/opt/fluent-bit/bin").mkdir(parents=True)
+    (libraries / "fluent-bit.bin").rename(directory / "fluent-bit/opt/fluent-bit/bin/fluent-bit")
+    for unused in (libraries / "fluent-bit", *libraries.glob("ld-linux*")):
+        unused.unlink()
     repository, index = directory / "vendor", []
     repository.mkdir()
     for name in ("vault", "fluent-bit"):
@@ -84,7 +90,9 @@ def _build_vendor_repository(directory):
         package = repository / f"{name}.deb"
         subprocess.run(["dpkg-deb", "-Znone", "--build", directory / name, package], check=True, capture_output=True)
         shutil.rmtree(directory / name)
-        index.append(f"{control}Filename: ./{package.name}\nSize: {package.stat().st_size}\n")
+        with package.open("rb") as file:
+            checksum = hashlib.file_digest(file, "sha256").hexdigest()
+        index.append(f"{control}Filename: ./{package.name}\nSize: {package.stat().st_size}\nSHA256: {checksum}\n")
     (repository / "Packages").write_text("\n".join(index))
     return repository
 
