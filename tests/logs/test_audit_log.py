@@ -173,6 +173,13 @@ def estate(tmp_path_factory):
         yield created
 
 
+def test_set_inputs_without_the_audit_file_cause_one_warning(estate):
+    variables = {"fluent_bit_inputs": [{"type": "journal"}], "vault_server_audit_file": estate.file}
+    output = estate.run("deploy_log_pipeline", "--check", **variables)
+    assert output.count(f"does not ship Vault's audit log {estate.file}") == 1
+    assert "alerts.log" not in output
+
+
 def test_the_pipeline_can_come_before_the_server(estate):
     output = estate.run("deploy_log_pipeline")
     assert f"/var/log/{estate.product}/audit.log" in output

@@ -105,6 +105,8 @@ def list_files(shipping: Shipping) -> list[str]:
 def _add_backend(backends: dict[tuple[str, str], Options], alias: str, access: Access) -> None:
     """Raises LogsError."""
     search = access.find_search(alias)
+    if not (search.get("type") and search.get("url")):
+        raise LogsError("Its item in log_pipeline_backends needs a type and a url.")
     if known := backends.get(_locate(search)):
         if known.get("query") != search.get("query"):
             raise LogsError("The nodes use different indices or labels in it. Set vault_lost_window_sources.")
