@@ -212,6 +212,8 @@ def test_each_entry_arrives_once_across_rotations(estate):
     estate.rotate()
     estate.write()
     estate.wait_for_delivery()
+    # This simulates the day between two rotations. Fluent Bit would ship a recent archive again after its start.
+    estate.on_leader(f"touch --date=yesterday {estate.file}.1")
     estate.on_leader("systemctl stop fluent-bit")
     estate.write()
     estate.rotate()
