@@ -54,7 +54,8 @@ class Estate(ExitStack):
             portable_fluent_bit(self.directory / "fluent-bit"): "/srv/fluent-bit",
             debs("logrotate"): "/srv/logrotate",
         }
-        self.hosts = self.enter_context(Hosts(self.directory, NODES, mounts))
+        # Unlike a machine, a container lacks the capability with which Fluent Bit reads the files of other users.
+        self.hosts = self.enter_context(Hosts(self.directory, NODES, mounts, ["--cap-add=DAC_READ_SEARCH"]))
         self.lab = self.enter_context(Lab(address=self.hosts.gateway))
         # The role refuses two backends at one address. This address ends with the bridge.
         second_address = str(ipaddress.ip_network(self.hosts.subnet)[3])
@@ -184,6 +185,7 @@ def test_the_pipeline_can_come_before_the_server(estate):
     output = estate.run("deploy_log_pipeline")
     assert f"/var/log/{estate.product}/audit.log" in output
     assert "/var/log/security/alerts.log" in output
+    assert "error" not in estate.on_leader("journalctl --unit fluent-bit --output cat")
 
 
 def test_the_deployment_names_logrotate(estate):

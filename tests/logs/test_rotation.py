@@ -187,3 +187,24 @@ def test_an_edited_path_ships_no_line_again(tmp_path: Path) -> None:
     with Shipper(tmp_path, options["inputs"]) as second:
         second.wait(first.written)
         assert second.duplicates() == []
+
+
+@pytest.mark.parametrize("config_format", ["yaml", "classic"])
+def test_an_audit_log_may_appear_later_and_keeps_its_hmacs(tmp_path: Path, config: Path, config_format: str) -> None:
+    file = tmp_path / "later/audit.log"
+    hmac = f"hmac-sha256:{'0a' * 32}"
+    entry = f'{{"client_token":"{hmac}","password":"hush-hush","secret_id":"{hmac}x"}} '
+    inputs = [{"type": "files", "path": str(file), "content": "vault_audit"}]
+    with Shipper(tmp_path, inputs, config_format, redact=["all"]) as shipper:
+        shipper.wait(shipper.write(file, prefix=entry))
+        shipper.fluent_bit.stop()
+        shipper.write(file)
+        file.rename(file.with_name("audit.log.1"))
+        shipper.write(file)
+        shipper.start()
+        shipper.wait(shipper.written)
+        shipper.wait(shipper.write(file))
+        assert shipper.duplicates() == []
+    assert "error" not in shipper.fluent_bit.log_file.read_text()
+    shipped = shipper.local_file.read_text()
+    assert (shipped.count(hmac), shipped.count("hush")) == (3, 0)

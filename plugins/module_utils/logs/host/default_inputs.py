@@ -18,7 +18,8 @@ from typing import Any, NamedTuple
 
 from ..config.formats import Section, parse_sections
 from ..config.inputs import DETECTION_ALERTS, INPUT, VAULT_AUDIT, get_content
-from .read_files import is_read, list_live_patterns
+from .read_files import is_read
+from .tailed_files import Tail
 
 PRODUCTS = ("vault", "openbao")
 DETECTION_DIRECTORY = "/var/log/security"
@@ -83,7 +84,7 @@ def describe_installed(config: str) -> dict[str, Any]:
     """Return the fields of an `Observation` for the text of this host's configuration, which is empty without one."""
     sections = [section for section in parse_sections(config, "inputs") if section["name"] != INPUT["name"]]
     of_audit_log = [section for section in sections if get_content(section) == VAULT_AUDIT]
-    paths = [path for section in of_audit_log for path in list_live_patterns(section)]
+    paths = [path for section in of_audit_log for path in Tail(section).patterns]
     kinds = [(section["name"], section.get("read_from_tail", "off")) for section in sections]
     return {
         "shipped_audit_files": paths,

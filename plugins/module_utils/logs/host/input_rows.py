@@ -18,7 +18,6 @@ from ..config.formats import Section
 from ..config.inputs import INPUT as HEARTBEAT
 from ..config.inputs import get_content
 from .installed import Installed
-from .read_files import list_live_patterns
 from .tailed_files import MAX_ENTRIES, Search, Tail, is_searchable
 
 RECENT_BYTES = 16_000_000
@@ -56,7 +55,7 @@ def list_rows(installed: Installed) -> list[Row]:
 
 def _describe_known_files(content: str, section: Section, newest: Optional[float]) -> Row:
     """A missing file is no problem here: a standby has no audit log, and host detection may come later."""
-    patterns = list_live_patterns(section)
+    patterns = Tail(section).patterns
     files = {path for pattern in filter(is_searchable, patterns) for path in _select_logs(Search(pattern))}
     return Row(f"{content} {', '.join(patterns)}", len(files), newest)
 

@@ -9,13 +9,7 @@ import os
 from collections.abc import Iterable, Sequence
 
 from ..config.formats import Section
-from .rotation import ROTATED_SUFFIX
 from .tailed_files import WILDCARD, Tail, is_searchable
-
-
-def list_live_patterns(section: Section) -> list[str]:
-    """Return the paths of a tail input without the names that were added for its rotated files."""
-    return [pattern for pattern in Tail(section).patterns if not pattern.endswith(ROTATED_SUFFIX)]
 
 
 def describe_tails(sections: Iterable[Section]) -> list[Section]:
@@ -23,7 +17,7 @@ def describe_tails(sections: Iterable[Section]) -> list[Section]:
     tails = []
     for section in sections:
         if section["name"] == "tail":
-            patterns = list_live_patterns(section)
+            patterns = Tail(section).patterns
             resolved = [_resolve(pattern) for pattern in patterns if is_searchable(pattern)]
             paths = ",".join(dict.fromkeys([*patterns, *resolved]))
             tails.append({"path": paths, "exclude_path": section.get("exclude_path", "")})

@@ -126,7 +126,7 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
         options: as for fluent_bit.build_sections().
         root: the directory that is used as "/". None if the files are on other hosts.
     """
-    specs = [_add_rotated_names(spec) for spec in options["inputs"]]
+    specs = [dict(spec) for spec in options["inputs"]]
     paths = {
         number: _resolve_paths(spec, root) for number, spec in enumerate(specs) if spec.get("type") in inputs.TAILED
     }
@@ -146,7 +146,7 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
         ]
         for number, found in paths_of_files.items():
             names = {path.spell(name) for path in found for name in rotated if _overlap_globs(name, path.real)}
-            names.update(specs[number].get("rotated", []))
+            names.update(_list_known_rotated(specs[number]))
             # The owner of a link chooses its target, so these names apply only below that link.
             for path, rule in product(_follow_user_links(found), config.rules):
                 own = _list_rotated(rule, [path], warnings)
@@ -164,13 +164,14 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
     return {**options, "inputs": specs}, list(dict.fromkeys(warnings))
 
 
-def _add_rotated_names(spec: Mapping[str, Any]) -> dict[str, Any]:
-    """Let an input with a known `content` catch up after a rotation, even if that is set up after the pipeline."""
-    if not spec.get("content"):
-        return dict(spec)
-    paths = file_patterns.split(spec.get("path"))
-    rotated = [path + ROTATED_SUFFIX for path in paths if not _MAGIC.search(path)]
-    return {**spec, "path": ",".join([*paths, *rotated]), "rotated": rotated}
+def _list_known_rotated(spec: Mapping[str, Any]) -> list[str]:
+    """Return the rotated names of an input with a known `content`, whose rotation may be set up after the pipeline.
+
+    Only the script searches for them. For a wildcard in a directory that does not exist yet, Fluent Bit would log an
+    error every second.
+    """
+    paths = file_patterns.split(spec.get("path")) if spec.get("content") else []
+    return [path + ROTATED_SUFFIX for path in paths if not _MAGIC.search(path)]
 
 
 def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str, Any], list[str]]:
@@ -231,7 +232,7 @@ def render_script(options: Mapping[str, Any]) -> Optional[str]:
             triggers.append(f'[ -n "$pid" ] || {command}\n')
         if spec.get("rotated"):
             lists = (
-                file_patterns.split(spec["path"]),
+                [*file_patterns.split(spec["path"]), *_list_known_rotated(spec)],
                 spec["rotated"],
                 [*inputs.UNREADABLE, *file_patterns.split(spec.get("exclude"))],
             )
