@@ -54,7 +54,8 @@ class Estate(ExitStack):
             portable_fluent_bit(self.directory / "fluent-bit"): "/srv/fluent-bit",
             debs("logrotate"): "/srv/logrotate",
         }
-        self.hosts = self.enter_context(Hosts(self.directory, NODES, mounts))
+        # Unlike a machine, a container lacks the capability with which Fluent Bit reads the files of other users.
+        self.hosts = self.enter_context(Hosts(self.directory, NODES, mounts, ["--cap-add=DAC_READ_SEARCH"]))
         self.lab = self.enter_context(Lab(address=self.hosts.gateway))
         # The role refuses two backends at one address. This address ends with the bridge.
         second_address = str(ipaddress.ip_network(self.hosts.subnet)[3])
@@ -173,10 +174,18 @@ def estate(tmp_path_factory):
         yield created
 
 
+def test_set_inputs_without_the_audit_file_cause_one_warning(estate):
+    variables = {"fluent_bit_inputs": [{"type": "journal"}], "vault_server_audit_file": estate.file}
+    output = estate.run("deploy_log_pipeline", "--check", **variables)
+    assert output.count(f"does not ship Vault's audit log {estate.file}") == 1
+    assert "alerts.log" not in output
+
+
 def test_the_pipeline_can_come_before_the_server(estate):
     output = estate.run("deploy_log_pipeline")
     assert f"/var/log/{estate.product}/audit.log" in output
     assert "/var/log/security/alerts.log" in output
+    assert "error" not in estate.on_leader("journalctl --unit fluent-bit --output cat")
 
 
 def test_the_deployment_names_logrotate(estate):
@@ -205,6 +214,8 @@ def test_each_entry_arrives_once_across_rotations(estate):
     estate.rotate()
     estate.write()
     estate.wait_for_delivery()
+    # This simulates the day between two rotations. Fluent Bit would ship a recent archive again after its start.
+    estate.on_leader(f"touch --date=yesterday {estate.file}.1")
     estate.on_leader("systemctl stop fluent-bit")
     estate.write()
     estate.rotate()
