@@ -145,7 +145,7 @@ class Estate(ExitStack):
         """Return the lines of the leader's audit files, when both backends have as many."""
         lines = self.on_leader(f"zcat -f {self.file}*").splitlines()
         for backend in self.backends:
-            wait_for("the audit log", lambda backend=backend: len(self.read_entries(backend)) >= len(lines), 90)
+            wait_for("the audit log", lambda backend=backend: self.read_entries(backend).total() >= len(lines), 90)
         return lines
 
     def assess(self):
@@ -232,7 +232,7 @@ def test_a_long_entry_is_cut_and_the_next_ones_arrive(estate):
     estate.client.write_data("app/long", data={f"key-{number}": "value" for number in range(4000)})
     estate.write()
     lines = estate.wait_for_delivery()
-    short_lines = {line for line in lines if len(line) < 192 * 1024}
+    short_lines = {line for line in lines if len(line) < 192_000}
     assert len(short_lines) < len(lines)
     for backend in estate.backends:
         assert short_lines <= set(estate.read_entries(backend))

@@ -27,7 +27,7 @@ GROUPS = {
 }
 NOT_VARIABLES = {
     "inventory groups": "vault_site_b vault_dr dr_drill_controller",
-    "options and fields": "vault_pki vault_transit vault_version vault_region vault_name vault_token",
+    "options and fields": "vault_audit vault_pki vault_transit vault_version vault_region vault_name vault_token",
     "the option with the pipe for key shares": "custodes_options_pipe",
     "metrics of Vault": "vault_core_active vault_core_unsealed vault_autopilot_failure_tolerance",
     "rows of an assessment": "vault_sealed vault_down",
