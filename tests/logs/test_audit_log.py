@@ -229,7 +229,7 @@ def test_each_entry_arrives_once_across_rotations(estate):
 
 
 def test_a_long_entry_is_cut_and_the_next_ones_arrive(estate):
-    estate.client.write_data("app/long", data={f"key-{number}": "value" for number in range(4000)})
+    estate.client.write_data("app/long", data={f"{number:0800}": "value" for number in range(300)})
     estate.write()
     lines = estate.wait_for_delivery()
     short_lines = {line for line in lines if len(line) < 192_000}
@@ -251,6 +251,11 @@ def test_the_review_finds_the_entries_with_only_the_kit(estate):
         vault_protect_test_on_nodes=False,
         vault_protect_save_program=False,
     )
+    # The review leaves out the writes before the first snapshot, which protect_vault has taken.
+    estate.started_at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    estate.written.clear()
+    estate.write()
+    estate.wait_for_delivery()
     kit = estate.playbook("protect_vault").cwd / "vault-kit"
     assert TOKEN not in (kit / "group_vars/all/cluster.yml").read_text()
     (password := estate.directory / "password").write_text(PASSWORD)
