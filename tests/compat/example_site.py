@@ -14,14 +14,16 @@ import shlex
 import shutil
 import subprocess
 import sys
+from contextlib import contextmanager
 from pathlib import Path
 
 import hvac
 import yaml
+from lab import Lab
 from lab.binaries import VAULT, binary
 from lab.documented import ROOT, commands
 from lab.fluent_bit import portable_fluent_bit
-from lab.hosts import USER, debs, wheels
+from lab.hosts import USER, Hosts, debs, wheels
 from lab.loki import SIMULATION
 from lab.operator_shell import create_home, type_command
 
@@ -41,6 +43,7 @@ printf '[global]\\nno-index = true\\nfind-links = /srv/wheels\\n' > /etc/pip.con
 printf 'deb [trusted=yes] file:/srv/%s ./\\n' debs vendor > /etc/apt/sources.list
 mkdir -p /var/lib/apt/lists/partial
 apt-get update
+apt-get install --yes --no-install-recommends logrotate
 """
 _START_LOKI = """
 mkdir /etc/loki
@@ -60,7 +63,20 @@ echo '0 3 29 2 * root /usr/local/sbin/renew-certificate' > /etc/cron.d/renew-cer
 """
 
 
-def list_mounts(directory, files):
+@contextmanager
+def prepare_site(directory):
+    """Yield an operator with blank hosts."""
+    site = shutil.copytree(EXAMPLE, directory / "site")
+    (site / "files").mkdir()
+    # Fluent Bit needs this capability to read the directory of Vault's logs.
+    hosts = Hosts(directory, NAMES, _list_mounts(directory, site / "files"), options=["--cap-add=DAC_READ_SEARCH"])
+    with hosts, Lab(address=hosts.gateway) as lab:
+        operator = Operator(site, hosts, lab)
+        operator.prepare()
+        yield operator
+
+
+def _list_mounts(directory, files):
     """Return the directories that the hosts need, by their paths there."""
     return {
         SIMULATION: "/srv/loki",
@@ -102,7 +118,7 @@ class Operator:
 
     def __init__(self, directory, hosts, lab):
         self.directory, self.hosts, self.lab = directory, hosts, lab
-        self.answers = {}
+        self.answers, self.token = {}, ""
         self.working_directory = directory
         self.environment = {
             **create_home(directory, has_collection=True),
@@ -169,6 +185,9 @@ class Operator:
             elif text.startswith("export "):
                 assignments = text.replace("$PWD", str(self.working_directory)).split()[1:]
                 self.environment.update(assignment.split("=") for assignment in assignments)
+            elif text.startswith("vault login"):
+                # The lab's terminal does not recognize the raw mode of this prompt.
+                self.type(f"{text} - <<< {self.token}")
             else:
                 output = self.type(text)
         return output

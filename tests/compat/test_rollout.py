@@ -5,14 +5,11 @@
 
 import json
 import re
-import shutil
 
 import pytest
 import requests
-from compat.example_site import EXAMPLE, GROUPS, NAMES, PASSWORD, Operator, list_mounts
-from lab import Lab
+from compat.example_site import GROUPS, PASSWORD, prepare_site
 from lab.fluent_bit import WHERE_FROM, fluent_bit_binary
-from lab.hosts import Hosts
 from lab.processes import wait_for
 
 pytestmark = pytest.mark.skipif(not fluent_bit_binary(), reason=f"The example needs Fluent Bit. {WHERE_FROM}")
@@ -25,12 +22,8 @@ WITHOUT_HARDWARE = {"HostClockNotSynchronized", "FilesystemFillingUp"}
 
 @pytest.fixture
 def operator(tmp_path):
-    directory = shutil.copytree(EXAMPLE, tmp_path / "site")
-    (directory / "files").mkdir()
-    with Hosts(tmp_path, NAMES, list_mounts(tmp_path, directory / "files")) as hosts, Lab(address=hosts.gateway) as lab:
-        operator = Operator(directory, hosts, lab)
-        operator.prepare()
-        yield operator
+    with prepare_site(tmp_path) as prepared:
+        yield prepared
 
 
 def list_alerts(operator, receiver):
@@ -42,12 +35,11 @@ def start_vault(operator):
     """Follow the first three steps, and return the root token."""
     operator.follow(1)
     initialized = operator.follow(2)
-    token = re.findall(r"Root Token: ([\w.-]+)", initialized)[0]
+    token = operator.token = re.findall(r"Root Token: ([\w.-]+)", initialized)[0]
     client = operator.connect("vault-1", token)
     wait_for("there is a leader", lambda: client.sys.read_health_status().status_code == 200, 120)
     wait_for("all nodes vote", lambda: len(client.read("sys/storage/raft/autopilot/state")["data"]["voters"]) == 3, 180)
     operator.answers = {
-        "Token": token,
         "(?i)password": PASSWORD,
         # The controller tests this URL, and its trust store lacks the lab's CA.
         "heartbeat service": f"{operator.lab.receiver.http}/ping/backup",
