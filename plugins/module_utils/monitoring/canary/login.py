@@ -7,21 +7,21 @@ from __future__ import annotations
 
 import json
 import re
-import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
-from ...base.errors import VaultApiError, VaultConfigError
+from ...base.errors import VaultConfigError
 from ...vault_api.client import VaultClient
 from ...vault_api.login import approle
 from ...vault_api.login.snapshot_access import Grant
 from ...vault_api.mounts.audit import CANARY
+from ...vault_api.mounts.new_kv import write_when_ready
 
 AUTH_MOUNT = CANARY
 """It is not the auth method of protect_vault, because the removal of the backups disables that one."""
 CREDENTIAL = "canary-own-secret-id"
 
-_READY_SECONDS = 30
+_VALUES = {"value": "ok"}
 
 
 class Paths(NamedTuple):
@@ -62,7 +62,7 @@ def grant(client: VaultClient, host: str, paths: Paths, secret_id: Optional[str]
         client.request("POST", f"sys/mounts/{CANARY}", json=mounts[f"{CANARY}/"])
     needs_secret = needs_mount or approle.read_data(client, read.data) is None
     if needs_secret and write:
-        _write_secret(client, read)
+        write_when_ready(client, read.data, {"data": _VALUES} if read.metadata else _VALUES)
     role, name = get_role(host), _get_policy_name(host)
     options = {"token_policies": [name], "token_no_default_policy": True, "token_type": "batch", "token_ttl": 120}
     changed = needs_secret | approle.set_policy(client, name, policy, write)
@@ -112,18 +112,3 @@ def _format_policy(paths: Paths, mounts: Mapping[str, Any]) -> str:
         # Without the parameters, a lease_id in the request body could revoke any lease.
         rules[f"sys/leases/revoke/{paths.credential}/*"] = '["update"], allowed_parameters = { sync = [] }'
     return "".join(f"path {json.dumps(path)} {{ capabilities = {allowed} }}\n" for path, allowed in rules.items())
-
-
-def _write_secret(client: VaultClient, secret: _Secret) -> None:
-    values = {"value": "ok"}
-    deadline = time.monotonic() + _READY_SECONDS
-    while True:
-        try:
-            client.request("POST", secret.data, json={"data": values} if secret.metadata else values)
-        except VaultApiError as error:
-            # A new KV mount refuses requests until it has prepared its storage.
-            if error.status != 400 or time.monotonic() > deadline:
-                raise
-            time.sleep(0.1)
-        else:
-            return

@@ -18,6 +18,7 @@ from ...vault_api.client import VaultClient
 from ...vault_api.listing import list_keys
 from ...vault_api.login import approle, auth
 from ...vault_api.mounts import pki as pki_mounts
+from ...vault_api.mounts.new_kv import write_when_ready
 from ...vault_api.nodes.operator import find_missing_permissions
 from ...vault_api.own_objects import (
     AUTH_MOUNT,
@@ -44,7 +45,6 @@ SPARE, SPARE_HOLDER = "spare", "recovery-kit"
 """The kit's login for the agents of new hosts. It is not a role, but a secret ID of SNAPSHOT with this holder."""
 
 _CANARY_PATH, _CANARY_DATA = CANARY.replace("/", "/data/", 1), {"value": "ok"}
-_UPGRADE_SECONDS = 30
 
 ADMINISTRATOR: Rules = {
     **dict.fromkeys(("sys/mounts", "sys/auth"), "read"),
@@ -295,17 +295,10 @@ def _log_in_for_setup(client: VaultClient) -> Iterator[VaultClient]:
 
 
 def _send(client: VaultClient, change: Change) -> None:
-    deadline = time.monotonic() + _UPGRADE_SECONDS
-    while True:
-        try:
-            client.request("POST", change.path, json=dict(change.body))
-        except VaultApiError as error:
-            # A new KV mount refuses requests until it has prepared its storage.
-            if change.path != _CANARY_PATH or error.status != 400 or time.monotonic() > deadline:
-                raise
-            time.sleep(0.1)
-        else:
-            return
+    if change.path == _CANARY_PATH:
+        write_when_ready(client, change.path, change.body)
+    else:
+        client.request("POST", change.path, json=dict(change.body))
 
 
 def get_role(name: str) -> str:

@@ -149,8 +149,8 @@ def test_the_plan_says_how_many_key_shares_to_bring(start, capsys, key_shares):
 
 
 @pytest.mark.parametrize("is_in_kit", [True, False])
-def test_the_review_says_to_write_the_file_that_its_command_needs(start, is_in_kit):
+def test_the_review_asks_for_the_inventory_that_names_the_log_backends(start, is_in_kit):
     manifest = {"dependencies": {"audit_devices": [{"type": "file"}]}}
     context = start(is_in_kit=is_in_kit)
     (step,) = conclude(context, snapshot={**GOOD["snapshot"], "manifest": manifest}).next_steps
-    assert ("@lost-window.yml" in step.command, "Write lost-window.yml" in step.advice) == (not is_in_kit,) * 2
+    assert ("inventory with -i" in step.advice) is not is_in_kit

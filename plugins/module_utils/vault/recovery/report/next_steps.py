@@ -153,8 +153,7 @@ def _advise_on_access(record: RecoveryRecord, situation: Situation) -> Fix:
     command = format_playbook("review_lost_window", is_in_kit=situation.is_in_kit)
     advice = "Review the withdrawn access that is valid again (runbook lost-window.md):"
     if not situation.is_in_kit:
-        advice = "Write lost-window.yml (runbook lost-window.md), then review the access that is valid again:"
-        command += " -e @lost-window.yml"
+        advice = "Review the access that is valid again. Add your inventory with -i (runbook lost-window.md):"
     if situation.directory:
         command += f" -e {shlex.quote(format_variable('vault_lost_window_recovery', situation.directory))}"
     return Fix(advice, command)
