@@ -134,7 +134,7 @@ class Operator:
         lab, directory = self.lab, self.directory
         shutil.copy(lab.authority.ca_file, directory / "files" / "ca.pem")
         for host in self.hosts.hosts:
-            files = lab.authority.issue(host.name, [host.name, host.address])
+            files = lab.authority.issue(host.name, [host.name, host.address], days=25)
             for source, suffix in zip(files, ("pem", "key"), strict=True):
                 shutil.copy(source, directory / "files" / f"{host.name}.{suffix}")
             self.hosts.run(host.name, "sh", "-ec", _PREPARE_HOST + (_START_LOKI if "app" in host.name else ""))

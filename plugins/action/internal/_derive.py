@@ -55,7 +55,7 @@ class ActionModule(Action):
                 self._call("certificates", result.certificates)
         except CustodesError as error:
             return {"failed": True, "msg": f"Cannot derive the settings from the inventory: {error}"}
-        self._show(result)
+        self._show(step, result)
         return {"changed": self._has_changed, "settings": result.settings, **result.private}
 
     @property
@@ -72,9 +72,10 @@ class ActionModule(Action):
         self._has_changed |= bool(result.get("changed"))
         return dict(result)
 
-    def _show(self, result: Derived) -> None:
-        """A fleet would repeat the same values for each host."""
-        if self._host != self._variables["ansible_play_hosts_all"][0]:
+    def _show(self, step: str, result: Derived) -> None:
+        """A fleet would repeat the same values for each host, and a rollout derives them for its plan too."""
+        was_shown = self._variables.get(f"__{step}_derived", {}).get("settings") == result.settings
+        if was_shown or self._host != self._variables["ansible_play_hosts_all"][0]:
             return
         lines = [f"  {name}: {json.dumps(value, ensure_ascii=False)}" for name, value in result.settings.items()]
         heading = [f"Derived from the inventory, for {self._host}:"] if lines else []

@@ -30,10 +30,13 @@
   module_defaults:
     custodes.security_dr.prometheus_reload: >-
       {{ __monitoring_rules_reload | combine({'force': __monitoring_rules_files_changed,
-      'components': __monitoring_rules_checked_components, 'job_names': __monitoring_rules_job_names,
+      'components': __monitoring_rules_checked_components | difference(__monitoring_rules_awaited_components),
+      'job_names': __monitoring_rules_job_names,
       'contents': dict(__monitoring_rules_customized.groups | groupby('name') | map('list'))}) }}
   when: not (ansible_check_mode and monitoring_rules_install | bool)
   vars:
+    # With derived targets, the jobs of other playbooks may come later.
+    __monitoring_rules_awaited_components: "{{ __monitoring_rules_external_components | list if __monitoring_rules_plan.awaited else [] }}"
     __monitoring_rules_files_changed: >-
       {{ __monitoring_rules_written is changed or __monitoring_rules_removed is changed or __monitoring_rules_scrape_written is changed
       or __monitoring_rules_scrape_removed is changed or __monitoring_rules_configured is changed or __monitoring_rules_extended is changed }}

@@ -65,7 +65,12 @@ def describe_gaps(
         kinds.add("node")
     for kind in sorted(kinds.intersection(JOBS)):
         warnings += _describe_job(kind, get_names(kind, job_names), systems, targets)
-    return [*warnings, *describe_missing(components, systems)]
+    # A job whose scrapes fail exists, and has its own warning.
+    failing = {
+        kind for kind in kinds for target in targets if target.error and target.job in get_names(kind, job_names)
+    }
+    others = [component for component in components if failing.isdisjoint(KINDS.get(component, ()))]
+    return [*warnings, *describe_missing(others, systems)]
 
 
 def describe_missing(components: Collection[str], systems: Systems) -> Iterator[str]:
@@ -115,8 +120,8 @@ def _describe_job(kind: str, names: Collection[str], systems: Systems, targets: 
     failed = [target for target in targets if target.job in names and target.error]
     if failed:
         yield (
-            f"Prometheus cannot scrape {join_names({target.instance for target in failed})} ({kind}), so the alerts "
-            f"report an outage. The error of {failed[0].instance:.200}: {failed[0].error:.300}."
+            f"Prometheus cannot scrape {join_names({target.instance for target in failed})} ({kind}). "
+            f"The error of {failed[0].instance:.200}: {failed[0].error:.300}."
         )
     found = systems.list_jobs(kind)
     unknown = set(names) - set(found) - {target.job for target in failed}
