@@ -121,7 +121,9 @@ class Operator:
         self.directory, self.hosts, self.lab = directory, hosts, lab
         self.answers, self.token = {}, ""
         self.working_directory = directory
+        self._aws_key = {"AWS_ACCESS_KEY_ID": lab.moto.access_key, "AWS_SECRET_ACCESS_KEY": lab.moto.secret_key}
         self.environment = {
+            **self._aws_key,
             **create_home(directory, has_collection=True),
             "PATH": os.pathsep.join([str(directory / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]),
             "PIP_NO_INDEX": "1",
@@ -194,8 +196,7 @@ class Operator:
         return output
 
     def _write_secrets(self, path):
-        key = {"AWS_ACCESS_KEY_ID": self.lab.moto.access_key, "AWS_SECRET_ACCESS_KEY": self.lab.moto.secret_key}
-        (self.directory / path).write_text(json.dumps({"vault_server_environment": key}))
+        (self.directory / path).write_text(json.dumps({"vault_server_environment": self._aws_key}))
         self.type(f"ansible-vault encrypt {path}")
 
     def connect(self, host, token):
