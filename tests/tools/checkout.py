@@ -20,7 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 def role_defaults(role):
-    """Return the defaults of a role. They have the values that they get without their earlier names and vault_rpo."""
+    """Return the defaults of a role. They have the values that they get without earlier names, vault_rpo and groups."""
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())
     for name, value in defaults.items():
         if match := re.fullmatch(
@@ -29,6 +29,11 @@ def role_defaults(role):
             defaults[name] = ast.literal_eval(re.sub(r"^__\S+ \| default", "", match[1]))
         elif match := re.fullmatch(r"{{ vault_rpo \| default\((\d+), true\) }}", str(value)):
             defaults[name] = int(match[1])
+        elif match := re.fullmatch(r"{{ __\w+_derived\.[\w.]+ \| default\(([^_]*)\) }}", str(value)):
+            defaults[name] = ast.literal_eval(match[1])
+        elif value == "{{ __fluent_bit_default_inputs }}":
+            template = yaml.safe_load((ROOT / "roles" / role / "vars" / "main.yml").read_text())[value.strip("{} ")]
+            defaults[name] = ast.literal_eval(re.search(r"default\((.*)\)", template)[1])
         elif match := re.fullmatch(r"{{ __vault_snapshot_plan\.(\w+) }}", str(value)):
             # Imported here, because this file also serves tools that run without the collection.
             from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import objective

@@ -34,6 +34,7 @@ REVIEWED_PATHS = {
         "/proc/",
         "/bin/sleep",
         "__alertmanager_routes_drop_in",
+        "__monitoring_rules_blackbox_drop_in",
         "__monitoring_rules_hold_file",
         "__trust_store_marker",
         "__vault_protect_saved",

@@ -76,7 +76,8 @@ class ActionModule(Action):
     def _list_searched_hosts(self) -> list[str]:
         """A DR host is isolated from production, and so from its other systems."""
         isolated = self._list_hosts("vault_dr")
-        return [host for host in self._list_hosts("all") if host not in isolated]
+        # Ansible's order of a group with children changes from run to run, and the plan must not.
+        return sorted(host for host in self._list_hosts("all") if host not in isolated)
 
     def _is_whole(self) -> bool:
         """Return whether the run has more than the inventory of a kit, which knows only the nodes of Vault."""

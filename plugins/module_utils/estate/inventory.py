@@ -51,6 +51,8 @@ class Backend(NamedTuple):
 class Inventory:
     """Reads only what is asked for, because the secrets of other jobs may not be loaded. Raises CustodesError.
 
+    Hosts are sorted by name, because Ansible's order of a group with children changes from run to run.
+
     Args:
         groups: the hosts of each group.
         read: returns a variable of a host, or None.
@@ -72,8 +74,8 @@ class Inventory:
         pattern = self.read("localhost", variable)
         if pattern is None:
             # Ansible warns about a pattern that names no group and no host.
-            return self.match(group) if group in self.groups or group in self.groups["all"] else []
-        return self.match(",".join(pattern) if isinstance(pattern, list) else pattern) if pattern else []
+            return sorted(self.match(group)) if group in self.groups or group in self.groups["all"] else []
+        return sorted(self.match(",".join(pattern) if isinstance(pattern, list) else pattern)) if pattern else []
 
     def is_true(self, host: str, variable: str) -> bool:
         """Return whether a host has this switch on."""
@@ -88,7 +90,7 @@ class Inventory:
     @cached_property
     def machines(self) -> list[str]:
         """All hosts but the controller."""
-        return [host for host in self.groups["all"] if host not in _LOOPBACK]
+        return sorted(host for host in self.groups["all"] if host not in _LOOPBACK)
 
     @cached_property
     def prometheus_hosts(self) -> list[str]:
@@ -124,7 +126,7 @@ class Inventory:
     @cached_property
     def vault_nodes(self) -> list[Server]:
         """The nodes of both sites."""
-        hosts = [*self.groups.get("vault", ()), *self.groups.get("vault_site_b", ())]
+        hosts = [host for group in ("vault", "vault_site_b") for host in sorted(self.groups.get(group, ()))]
         return [Server(host, self._get_vault_url(host)) for host in hosts]
 
     def _get_vault_url(self, host: str) -> str:

@@ -38,16 +38,20 @@ vault:
   description: Login options for the canary's configuration.
   returned: unless there is a problem, or the canary is removed
   type: dict
+  sample: {auth_method: approle, mount_point: custodes-canary}
 credentials:
   description: The secret ID, by the name of its credential.
   returned: with RV(vault)
   type: dict
+  sample: {canary-own-secret-id: new}
 problem:
   description: Reason why the canary has no login.
   returned: if it has none
   type: str
+  sample: The inventory has no group vault.
 notice:
   description: Reason why an installed login was not updated or not revoked.
   returned: if so
   type: str
+  sample: The canary keeps its login.
 """

@@ -32,6 +32,8 @@
       content: "{{ lookup('ansible.builtin.template', 'blackbox.conf.j2') }}"
   loop_control:
     label: "{{ item.path }}"
+  # The user prometheus may own the directory, and could move another file to this path.
+  diff: false
 
 - name: Install the package of blackbox_exporter
   ansible.builtin.package:

@@ -20,7 +20,6 @@ argument_specs:
       vault_canary_admin:
         description: Options with which the controller logs in to create the canary's login. By default, it uses your token, as the command C(vault) does.
         type: dict
-        no_log: true
         default: {}
       vault_canary_credentials:
         description: Secrets, keyed by name. Each name begins with C(canary-). Only root can read them, and systemd passes them to the service.

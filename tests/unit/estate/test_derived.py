@@ -13,7 +13,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.estate.invent
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.scraping import Installed, derive_scraping
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import list_unset
 from lab.documented import ROOT, commands
-from tools.checkout import role_defaults
 
 EXAMPLE = ROOT / "docs/examples/rollout"
 GROUPS = {"vault": ["v1", "v2"], "prometheus": ["m1", "m2"], "alertmanager": ["m1", "m2"], "vault_canary": ["m1"]}
@@ -38,7 +37,8 @@ def make_inventory(by_host=None, groups=GROUPS, **shared):
 
 
 def list_defaults(role, **given):
-    return list_unset(role, {**role_defaults(role), **given})
+    defaults = yaml.safe_load((ROOT / "roles" / role / "defaults/main.yml").read_text())
+    return list_unset(role, {**defaults, **given})
 
 
 def scrape(inventory, ca_files=(), **given):
@@ -65,6 +65,12 @@ def test_the_groups_give_the_targets_and_their_ca():
     assert result.settings["monitoring_rules_scrape_options"] == {"vault": {"tls_config": {"ca_file": VAULT_CA}}}
     assert result.certificates == {VAULT_CA: "PEM of ca.pem"}
     assert re.search("cannot scrape Fluent Bit on m1.*https://b:9200", " ".join(result.notes))
+
+
+def test_the_order_of_a_group_changes_nothing():
+    reordered = make_inventory(groups={name: hosts[::-1] for name, hosts in GROUPS.items()})
+    reordered.groups["all"].reverse()
+    assert scrape(reordered) == scrape(make_inventory())
 
 
 def test_a_component_that_the_inventory_lacks_gets_no_alerts():

@@ -144,9 +144,9 @@ class AllSecrets(dict[str, str]):
 
 def test_examples_in_the_guide_are_valid() -> None:
     text = GUIDE.read_text()
-    (block,) = re.findall(r"^```yaml\n# group_vars/alertmanager.yml\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+    (block,) = re.findall(r"^```yaml\n# group_vars/all.yml\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     options = {name.removeprefix("alertmanager_routes_"): value for name, value in yaml.safe_load(block).items()}
-    del options["install"], options["peers"]
+    del options["install"], options["monitoring_rules_install"]
     examples = re.findall(r"^\|[^|]+\| `(\{type: .*?\})`", text, re.MULTILINE)
     assert len(examples) == 2
     example_receivers = {f"shown-{number}": yaml.safe_load(example) for number, example in enumerate(examples)}
