@@ -63,6 +63,10 @@ def has_line(operator, backend, text):
 def test_rollout(operator):
     receiver = operator.lab.receiver
     token = start_vault(operator)
+    for playbook in ("deploy_host_detection", "deploy_monitoring"):
+        assert "Derived from the inventory" in operator.type(
+            f"ansible-playbook custodes.security_dr.{playbook} --check"
+        )
     deployed = operator.follow(4)
     assert '"vault-health": {"prod": ["https://vault-1:8200/v1/sys/health"' in deployed
     assessment = json.loads((operator.directory / "vault-assessment.json").read_text())

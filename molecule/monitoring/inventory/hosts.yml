@@ -1,5 +1,6 @@
 ---
 # The variables that an operator sets. The playbook "create" writes the hosts and lab_… to its own inventory.
+# The groups give the Alertmanagers, their peers and the watchdog's servers.
 all:
   vars:
     lab_ca_on_host: /etc/ssl/lab-ca.pem
@@ -10,12 +11,10 @@ prometheus:
     monitoring_rules_targets:
       prometheus: ["mon-1:9090", "mon-2:9090"]
       alertmanager: ["mon-1:9093", "mon-2:9093"]
-    monitoring_rules_alertmanagers: ["mon-1:9093", "mon-2:9093"]
     monitoring_rules_dashboard_directory: /var/lib/grafana/dashboards
 alertmanager:
   vars:
     alertmanager_routes_install: true
-    alertmanager_routes_peers: ["mon-1:9094", "mon-2:9094"]
     alertmanager_routes_receivers:
       first: {type: webhook, url: "{{ lab_webhooks }}/first", token_secret: webhook, ca_cert: "{{ lab_ca_on_host }}"}
       second: {type: webhook, url: "{{ lab_webhooks }}/second", token_secret: webhook, ca_cert: "{{ lab_ca_on_host }}"}
@@ -27,12 +26,6 @@ alertmanager:
       webhook: "{{ lab_token }}"
 watchdog:
   vars:
-    watchdog_prometheus:
-      - {name: mon-1, url: "http://mon-1:9090"}
-      - {name: mon-2, url: "http://mon-2:9090"}
-    watchdog_alertmanager:
-      - {name: mon-1, url: "http://mon-1:9093"}
-      - {name: mon-2, url: "http://mon-2:9093"}
     # Alertmanager has no heartbeat until Prometheus has sent the first one.
     watchdog_verify: false
     watchdog_delivery:

@@ -12,9 +12,13 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
+    ConfigError,
+    CustodesError,
+    ServiceError,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
-from ansible_collections.custodes.security_dr.plugins.module_utils.estate import derived, scraping
+from ansible_collections.custodes.security_dr.plugins.module_utils.estate import derived, node_exporter, scraping
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.derived import Derived
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import SIGNATURE
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_paths
@@ -53,10 +57,15 @@ class ActionModule(Action):
             result = steps[step]()
             if result.certificates:
                 self._call("certificates", result.certificates)
+        except ServiceError as error:
+            return {"failed": True, "msg": str(error)}
         except CustodesError as error:
             return {"failed": True, "msg": f"Cannot derive the settings from the inventory: {error}"}
         self._show(step, result)
-        return {"changed": self._has_changed, "settings": result.settings, **result.private}
+        # Check mode has not written the CA files, and an agent refuses a configuration with a missing file.
+        lacks_files = self._task.check_mode and self._has_changed
+        settings = derived.omit_ca_files(result.settings) if lacks_files else result.settings
+        return {"changed": self._has_changed, "settings": settings, **result.private}
 
     @property
     def _host(self) -> str:
@@ -96,8 +105,11 @@ class ActionModule(Action):
         return Derived(private={"hosts": self._inventory.machines if self._inventory.derives_targets else []})
 
     def _find_exporter(self) -> Derived:
-        host = self._call("inspect", {"paths": {"has_apt": "/usr/bin/apt-get"}})
-        return Derived(private={name: host[name] for name in ("has_exporter", "has_apt")})
+        host = node_exporter.Observation(**self._call("node_exporter", {})["observation"])
+        node_exporter.check_installation(host)
+        for warning in node_exporter.list_warnings(host, self._host):
+            Display().warning(warning)
+        return Derived(private={"has_exporter": host.is_running})
 
     def _derive_scraping(self) -> Derived:
         if not self._unset:

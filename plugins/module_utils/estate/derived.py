@@ -116,6 +116,13 @@ def _with_ca(server: Mapping[str, str], ca_file: str) -> dict[str, str]:
     return {**server, "ca_cert": ca_file} if ca_file else dict(server)
 
 
+def omit_ca_files(value: Any) -> Any:
+    """Return settings without the option ``ca_cert``, at any depth."""
+    if isinstance(value, dict):
+        return {name: omit_ca_files(item) for name, item in value.items() if name != "ca_cert"}
+    return list(map(omit_ca_files, value)) if isinstance(value, list) else value
+
+
 def list_addresses(servers: Collection[Server]) -> list[str]:
     """Return the servers as targets of Prometheus."""
     return [server.address for server in servers]

@@ -17,7 +17,6 @@ from ..base.disk import owned_files
 from ..base.disk.files import read_own_json
 from ..base.disk.paths import set_up_directory
 from ..base.errors import FileError
-from ..base.host import exporter
 from ..base.host.receipts import DETECTION_CONFIG
 from ..base.untrusted import MAX_BYTES
 from ..detection.scanners import infrastructure
@@ -46,7 +45,6 @@ def inspect(texts: Mapping[str, str], signature: Mapping[str, str], paths: Mappi
     """
     return {
         "ca_files": sorted(map(str, Path(CA_DIRECTORY).glob("*.pem"))),
-        "has_exporter": bool(exporter.list_exporters()),
         "is_signed": bool(signature) and _read_text(signature["path"]).startswith(signature["text"]),
         **{name: _read_text(path) for name, path in texts.items()},
         **{name: os.path.lexists(path) for name, path in paths.items()},

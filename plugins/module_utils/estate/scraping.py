@@ -14,11 +14,12 @@ from ..base.times import format_utc
 from ..monitoring.alerts import awaited
 from ..monitoring.alerts.awaited import Subject
 from ..net.addresses import format_host_port
+from . import node_exporter
 from .derived import Derived, Unset, list_addresses
 from .inventory import Backend, Inventory, Trust
 
 BLACKBOX = "127.0.0.1:9115"
-_NODE_PORT, _FLUENT_BIT_PORT = 9100, 2020
+_FLUENT_BIT_PORT = 2020
 _PROBED_JOBS = ("vault-health", "loki-ready")
 _HEALTH_STATUSES = [200, 429, 472, 473, 474, 501, 503, 530]
 """The alert rules interpret the health status, so the probe accepts every status."""
@@ -80,7 +81,7 @@ def _list_targets(inventory: Inventory, derived: Derived) -> dict[str, Any]:
 
 
 def _get_node_target(inventory: Inventory, host: str) -> str:
-    return format_host_port(inventory.get_address(host), _NODE_PORT)
+    return format_host_port(inventory.get_address(host), node_exporter.PORT)
 
 
 def _iter_shippers(inventory: Inventory, derived: Derived) -> Iterator[str]:

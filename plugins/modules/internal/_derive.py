@@ -26,7 +26,7 @@ attributes:
     support: full
 options:
   step:
-    description: For the action, the name of a role. For the module, V(inspect), V(certificates) or V(checks).
+    description: For the action, the name of a role. For the module, the part that the action needs from the host.
     type: str
     required: true
   request:
@@ -52,7 +52,7 @@ settings:
 
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.estate import host
+from ansible_collections.custodes.security_dr.plugins.module_utils.estate import host, node_exporter
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 SPEC = {"step": {"type": "str", "required": True}, "request": {"type": "dict", "default": {}}}
@@ -67,6 +67,8 @@ def main() -> None:
 def _run(step: str, request: dict[str, Any], *, check_mode: bool) -> dict[str, Any]:
     if step == "certificates":
         return {"changed": host.write_certificates(request, check_mode=check_mode)}
+    if step == "node_exporter":
+        return {"changed": False, "observation": node_exporter.observe()._asdict()}
     if step == "checks":
         return host.set_up_checks(request, check_mode=check_mode)
     found = host.inspect(request.get("texts", {}), request.get("signature", {}), request.get("paths", {}))

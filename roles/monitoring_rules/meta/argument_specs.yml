@@ -71,7 +71,9 @@ argument_specs:
         type: dict
         default: {}
       monitoring_rules_blackbox:
-        description: C(HOST:PORT) of a blackbox_exporter, for the jobs V(vault-health) and V(loki-ready). With O(monitoring_rules_install), the role installs one by default.
+        description: >-
+          C(HOST:PORT) of a blackbox_exporter, for the jobs V(vault-health) and V(loki-ready).
+          With O(monitoring_rules_install), the role installs one by default.
         type: str
         default: ""
       monitoring_rules_scrape_file:

@@ -1,6 +1,6 @@
 ---
 # deploy_monitoring runs these tasks on each host that becomes a target.
-- name: Check whether node_exporter runs
+- name: Check whether node_exporter runs, or can be installed
   custodes.security_dr._derive:
     step: node_exporter
   register: __monitoring_rules_exporter
@@ -8,13 +8,6 @@
 - name: Provide node_exporter
   when: not __monitoring_rules_exporter.has_exporter
   block:
-    - name: Fail if the role cannot install node_exporter
-      ansible.builtin.fail:
-        msg: >-
-          Cannot install node_exporter: the role knows only the package for apt. Nothing was changed. Run node_exporter on port 9100
-          with --collector.textfile.directory=/var/lib/prometheus/node-exporter, and run the playbook again.
-      when: not __monitoring_rules_exporter.has_apt
-
     - name: Install the package of node_exporter
       ansible.builtin.apt:
         name: prometheus-node-exporter

@@ -7,7 +7,8 @@ import re
 
 import pytest
 import yaml
-from ansible_collections.custodes.security_dr.plugins.module_utils.estate import derived
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
+from ansible_collections.custodes.security_dr.plugins.module_utils.estate import derived, node_exporter
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.host import choose_checks
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.inventory import Inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.scraping import Installed, derive_scraping
@@ -130,6 +131,23 @@ def test_a_new_check_must_pass_once_and_an_installed_one_outlasts_an_outage():
     assert "https://v2:8200" in note
     assert choose_checks(proposed, first, lambda _section: "Everything is down.")[0] == first
     assert choose_checks(proposed, first, lambda _section: "")[0] == proposed
+
+
+def test_check_mode_names_no_ca_file_that_it_has_not_written():
+    settings = derived.propose_checks(make_inventory(), "m1").settings
+    checks = derived.omit_ca_files(settings)["host_detection_infrastructure"]
+    assert checks["vault"] == [{"name": name, "url": f"https://{name}:8200"} for name in ("v1", "v2")]
+
+
+def test_an_exporter_that_cannot_serve_is_named():
+    blank = node_exporter.Observation(is_running=False, reads_text_files=False, is_port_open=False, has_apt=True)
+    node_exporter.check_installation(blank)
+    with pytest.raises(ServiceError, match="another program listens on port 9100"):
+        node_exporter.check_installation(blank._replace(is_port_open=True))
+    with pytest.raises(ServiceError, match="only the package for apt"):
+        node_exporter.check_installation(blank._replace(has_apt=False))
+    (warning,) = node_exporter.list_warnings(blank._replace(is_running=True, is_port_open=True), "h")
+    assert "on h reads no textfile directory" in warning
 
 
 def test_the_example_has_ten_commands_and_25_variables_and_no_address_twice():
