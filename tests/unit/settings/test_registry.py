@@ -30,6 +30,7 @@ NOT_VARIABLES = {
     "options and fields": "vault_audit vault_pki vault_transit vault_version vault_region vault_name vault_token",
     "the option with the pipe for key shares": "custodes_options_pipe",
     "metrics of Vault": "vault_core_active vault_core_unsealed vault_autopilot_failure_tolerance",
+    "a module of blackbox_exporter": "vault_health",
     "rows of an assessment": "vault_sealed vault_down",
     "settings of its Vault part": "vault_connection vault_objective",
     "options of a drill": "vault_unreachable vault_hosts host_detection_host host_detection_receiver",
