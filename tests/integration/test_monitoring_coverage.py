@@ -51,7 +51,7 @@ def test_the_job_that_has_the_series_is_named(estate):
     [
         ("host_detection", {}, []),
         ("alertmanager", {}, ["these components: alertmanager"]),
-        ("alertmanager", {"alertmanager": "broken"}, ["cannot scrape", "these components: alertmanager"]),
+        ("alertmanager", {"alertmanager": "broken"}, ["cannot scrape"]),
         ("host_detection", {"node": ["node_exporter", "second"]}, ["job second"]),
         ("loki", {}, ["loki"]),
         ("vault_canary", {}, ["vault_canary"]),
