@@ -54,9 +54,8 @@ _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
 UNCHECKED = {
     **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "tail", "python3"), "standard tool on every host"),
     **dict.fromkeys(("df", "du", "sha256sum", "tar", "timedatectl"), "standard tool on every host"),
-    **dict.fromkeys(("cd", "export", "read", "source"), "shell builtin"),
+    **dict.fromkeys(("cd", "export", "source"), "shell builtin"),
     "age": "test_restore_by_hand.py runs this command",
-    "ssh": "standard tool on every controller",
     **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
     "make": "the Makefile's targets are this project's own tests",
     **dict.fromkeys(("git", "pip", "ansible-galaxy"), "test_guide_commands.py runs the installation"),
