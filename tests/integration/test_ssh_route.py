@@ -273,6 +273,8 @@ def test_an_address_that_the_inventory_lacks(node):
 
 
 def test_the_login_of_ansible_is_reused(node):
+    # At its end, Ansible terminates the process group of a worker that is slow to exit. A real sshd is not in it.
+    node.sshd = f"setsid {node.sshd}"
     host = node.start_task(SHARED.replace("2s", "1h"))
     command = [Path(sys.executable).with_name("ansible"), "node", "-i", "node,", "-m", "raw", "-a", "true"]
     subprocess.run([*command, "-e", json.dumps(host)], stdin=subprocess.DEVNULL, capture_output=True, check=True)
