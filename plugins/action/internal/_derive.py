@@ -43,6 +43,7 @@ class ActionModule(Action):
         self._inventory = open_inventory(self._templar, self._variables)
         self._unset = list_unset(step, self._variables) if step in _ROLES else set()
         self._has_changed = False
+        self._missing_files: list[str] = []
         steps: dict[str, Callable[[], Derived]] = {
             "alertmanager_routes": self._derive_peers,
             "exporter_hosts": self._list_exporter_hosts,
@@ -62,9 +63,8 @@ class ActionModule(Action):
         except CustodesError as error:
             return {"failed": True, "msg": f"Cannot derive the settings from the inventory: {error}"}
         self._show(step, result)
-        # Check mode has not written the CA files, and an agent refuses a configuration with a missing file.
-        lacks_files = self._task.check_mode and self._has_changed
-        settings = derived.omit_ca_files(result.settings) if lacks_files else result.settings
+        # Check mode has not written a new CA file, and an agent refuses a configuration with a missing file.
+        settings = derived.omit_ca_files(result.settings, self._missing_files)
         return {"changed": self._has_changed, "settings": settings, **result.private}
 
     @property
@@ -79,6 +79,7 @@ class ActionModule(Action):
         if result.get("failed"):
             raise ConfigError(result.get("msg"))
         self._has_changed |= bool(result.get("changed"))
+        self._missing_files += result.get("missing", [])
         return dict(result)
 
     def _show(self, step: str, result: Derived) -> None:

@@ -9,12 +9,13 @@ without it, or on a host that the role has not set up before.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from ..logs.config.outputs import PRIMARY
 from ..net.addresses import format_host_port
+from ..vault_api.sites.record import GROUPS
 from .host import get_ca_path
 from .inventory import Inventory, Server, Trust
 
@@ -97,7 +98,7 @@ def propose_checks(inventory: Inventory, host: str) -> Derived:
     """Return the checks that host detection could run. `host.choose_checks` decides on the host."""
     derived = Derived()
     checks: dict[str, Any] = {"vault": []}
-    if inventory.groups.get("vault_site_b"):
+    if inventory.groups.get(GROUPS["b"]):
         derived.notes.append(
             "Host detection does not check Vault, because the servers of a standby site can be stopped."
         )
@@ -116,11 +117,12 @@ def _with_ca(server: Mapping[str, str], ca_file: str) -> dict[str, str]:
     return {**server, "ca_cert": ca_file} if ca_file else dict(server)
 
 
-def omit_ca_files(value: Any) -> Any:
-    """Return settings without the option ``ca_cert``, at any depth."""
+def omit_ca_files(value: Any, paths: Sequence[str]) -> Any:
+    """Return settings without each option ``ca_cert`` that names one of these files, at any depth."""
     if isinstance(value, dict):
-        return {name: omit_ca_files(item) for name, item in value.items() if name != "ca_cert"}
-    return list(map(omit_ca_files, value)) if isinstance(value, list) else value
+        omitted = {"ca_cert"} if value.get("ca_cert") in paths else set()
+        return {name: omit_ca_files(item, paths) for name, item in value.items() if name not in omitted}
+    return [omit_ca_files(item, paths) for item in value] if isinstance(value, list) else value
 
 
 def list_addresses(servers: Collection[Server]) -> list[str]:

@@ -56,14 +56,14 @@ def _read_text(path: str) -> str:
     return content.data.decode(errors="replace") if content else ""
 
 
-def write_certificates(certificates: Mapping[str, str], *, check_mode: bool) -> bool:
-    """Write the CA files by path, and return whether one differs. Raises FileError."""
+def write_certificates(certificates: Mapping[str, str], *, check_mode: bool) -> Json:
+    """Write the CA files by path. Return whether one differs, and those that check mode lacks. Raises FileError."""
     changed = {path: pem for path, pem in certificates.items() if _read_text(path) != pem}
     if changed and not check_mode:
         set_up_directory(CA_DIRECTORY, 0o755)
         for path, pem in changed.items():
             owned_files.put(path, owned_files.Content(pem.encode(), 0o644))
-    return bool(changed)
+    return {"changed": bool(changed), "missing": [path for path in changed if not os.path.lexists(path)]}
 
 
 def set_up_checks(request: Mapping[str, Any], *, check_mode: bool) -> Json:
@@ -78,7 +78,7 @@ def set_up_checks(request: Mapping[str, Any], *, check_mode: bool) -> Json:
         notes.append("Host detection does not rely on the log backend, because the pipeline lacks its alerts.log.")
     checks, left_out = choose_checks(proposed, _read_checks(), lambda section: _find_problem(section, certificates))
     used = {path: pem for path, pem in certificates.items() if path in str(checks)}
-    return {"changed": write_certificates(used, check_mode=check_mode), "checks": checks, "notes": notes + left_out}
+    return {**write_certificates(used, check_mode=check_mode), "checks": checks, "notes": notes + left_out}
 
 
 def _read_checks() -> Optional[Json]:

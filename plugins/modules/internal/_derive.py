@@ -66,7 +66,7 @@ def main() -> None:
 
 def _run(step: str, request: dict[str, Any], *, check_mode: bool) -> dict[str, Any]:
     if step == "certificates":
-        return {"changed": host.write_certificates(request, check_mode=check_mode)}
+        return host.write_certificates(request, check_mode=check_mode)
     if step == "node_exporter":
         return {"changed": False, "observation": node_exporter.observe()._asdict()}
     if step == "checks":

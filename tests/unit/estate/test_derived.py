@@ -9,7 +9,7 @@ import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ServiceError
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate import derived, node_exporter
-from ansible_collections.custodes.security_dr.plugins.module_utils.estate.host import choose_checks
+from ansible_collections.custodes.security_dr.plugins.module_utils.estate.host import choose_checks, write_certificates
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.inventory import Inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.scraping import Installed, derive_scraping
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import list_unset
@@ -135,8 +135,17 @@ def test_a_new_check_must_pass_once_and_an_installed_one_outlasts_an_outage():
 
 def test_check_mode_names_no_ca_file_that_it_has_not_written():
     settings = derived.propose_checks(make_inventory(), "m1").settings
-    checks = derived.omit_ca_files(settings)["host_detection_infrastructure"]
+    checks = derived.omit_ca_files(settings, [VAULT_CA])["host_detection_infrastructure"]
     assert checks["vault"] == [{"name": name, "url": f"https://{name}:8200"} for name in ("v1", "v2")]
+
+
+def test_check_mode_keeps_a_ca_file_that_only_differs(tmp_path):
+    old, new = tmp_path / "old.pem", tmp_path / "new.pem"
+    old.write_text("the old root")
+    result = write_certificates({str(old): "the new root", str(new): "another root"}, check_mode=True)
+    assert result == {"changed": True, "missing": [str(new)]}
+    settings = {"checks": [{"ca_cert": str(old)}, {"ca_cert": str(new)}]}
+    assert derived.omit_ca_files(settings, result["missing"]) == {"checks": [{"ca_cert": str(old)}, {}]}
 
 
 def test_an_exporter_that_cannot_serve_is_named():
