@@ -14,6 +14,13 @@ from typing import Any
 from ansible.template import Templar
 from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import explain, read_regular
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import (
+    decode_certificates,
+    select_certificates,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.inventory import Inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
@@ -21,11 +28,23 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     read_variable,
     to_plain,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import read_certificates
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import list_role_variables
 
 _DERIVED = "_derived.settings."
 """The default of a derived variable reads the result of the task, as in ``__watchdog_derived.settings.NAME``."""
+
+
+def read_certificates(path: str, variable: str) -> str:
+    """Return the certificates of a file, or "" without a path. Raises ConfigError."""
+    if not path:
+        return ""
+    try:
+        certificates = select_certificates(decode_certificates(read_regular(path, MAX_BYTES)))
+    except OSError as error:
+        raise ConfigError(f"Cannot read {variable} {path} on the controller: {explain(error)}.") from error
+    if not certificates:
+        raise ConfigError(f"{variable} {path} has no certificate.")
+    return certificates
 
 
 def open_inventory(templar: Templar, task_vars: Mapping[str, Any]) -> Inventory:

@@ -13,14 +13,8 @@ from ansible.template import Templar
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import explain, read_regular
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError, ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.programs import find_installed
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text_files import (
-    decode_certificates,
-    select_certificates,
-)
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import parse_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.settings import (
     AssessmentSettings,
@@ -33,8 +27,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import pin_context
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
     is_controller,
-    match_hosts,
     to_plain,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import (
+    open_inventory,
+    read_certificates,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 
@@ -57,19 +54,6 @@ def select_cluster(value: object) -> dict[str, Any]:
 def split_list(value: object) -> list[str]:
     """Return a list, or the items of a text with commas."""
     return list(map(str, value)) if isinstance(value, list) else str(value).replace(",", " ").split()
-
-
-def read_certificates(path: str, variable: str) -> str:
-    """Return the certificates of a file, or "" without a path. Raises ConfigError."""
-    if not path:
-        return ""
-    try:
-        certificates = select_certificates(decode_certificates(read_regular(path, MAX_BYTES)))
-    except OSError as error:
-        raise ConfigError(f"Cannot read {variable} {path} on the controller: {explain(error)}.") from error
-    if not certificates:
-        raise ConfigError(f"{variable} {path} has no certificate.")
-    return certificates
 
 
 def read_place(templar: Templar, task_vars: Mapping[str, Any]) -> PlaceSettings:
@@ -104,20 +88,11 @@ def choose_host(settings: PlaceSettings, hosts: list[str]) -> str:
 def choose_forecast_host(templar: Templar, task_vars: Mapping[str, Any]) -> str:
     """Return the host that reads the forecast, or "" if the inventory has no monitoring. Raises CustodesError."""
     place = read_place(templar, task_vars)
-    hosts = _list_monitoring_hosts(templar, task_vars)
+    hosts = open_inventory(templar, task_vars).prometheus_hosts
     if hosts:
         return choose_host(place, hosts)
     # A forecast does not need promtool for the servers and their problems.
     return "localhost" if place.prometheus or place.kubernetes else ""
-
-
-def _list_monitoring_hosts(templar: Templar, task_vars: Mapping[str, Any]) -> list[str]:
-    pattern = Reader(_PLAYBOOK, templar, task_vars["hostvars"]["localhost"]).get("monitoring_hosts")
-    if pattern is None:
-        return list(to_plain(task_vars["groups"].get("prometheus", [])))
-    if isinstance(pattern, list):
-        pattern = ",".join(pattern)
-    return match_hosts(templar, pattern) if pattern else []
 
 
 def read_forecast(execute: Execute, templar: Templar, task_vars: Mapping[str, Any], predicts: bool) -> dict[str, Any]:

@@ -30,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbook
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit, read_cluster_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
     Action,
     evaluate,
@@ -46,7 +47,6 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports impor
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import read_set
 
 _REGISTERED = "__dr_drill_host"
-_VAULT_GROUPS = ("vault", "vault_site_b")
 _POD_VARIABLES = ("vault_recovery_kubernetes", "fluent_bit_kubernetes", "monitoring_kubernetes")
 
 
@@ -85,11 +85,11 @@ class ActionModule(Action):
         if IMPORT_ERROR is not None or not hosts:
             return False
         has_other_inventory = any(Path(source).parent != self._kit for source in list_inventories(self._variables))
-        return has_other_inventory or bool(set(hosts) - set(self._list_hosts(*_VAULT_GROUPS)))
+        return has_other_inventory or bool(set(hosts) - set(self._list_hosts(*GROUPS.values())))
 
     def _list_vault_urls(self) -> list[str]:
         hostvars = self._variables["hostvars"]
-        nodes = [read_set(hostvars[host], ["vault_api_addr"]) for host in self._list_hosts(*_VAULT_GROUPS)]
+        nodes = [read_set(hostvars[host], ["vault_api_addr"]) for host in self._list_hosts(*GROUPS.values())]
         return [str(node["vault_api_addr"]) for node in nodes if node.get("vault_api_addr")]
 
     def _list_vault_addresses(self) -> list[str]:
@@ -130,7 +130,7 @@ class ActionModule(Action):
             return {"problem": str(error)}
 
     def _collect(self) -> Survey:
-        survey = Survey(vault_hosts=self._list_hosts(*_VAULT_GROUPS), vault_addresses=self._list_vault_addresses())
+        survey = Survey(vault_hosts=self._list_hosts(*GROUPS.values()), vault_addresses=self._list_vault_addresses())
         survey.has_pods = any(map(self._read, _POD_VARIABLES))
         results = {}
         for name in self._list_searched_hosts():

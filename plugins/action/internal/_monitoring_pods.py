@@ -32,9 +32,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernete
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import read_certificates
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest, write_file
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
-    read_certificates,
     select_cluster,
     split_list,
 )

@@ -15,6 +15,7 @@ from ..logs.backends.access import ALIASES, Access
 from ..logs.host.ca_files import read_certificates
 from ..net.addresses import format_host_port, normalize_address
 from ..settings.parsers import to_bool
+from ..vault_api.sites.record import GROUPS
 
 _LOOPBACK = ("localhost", "127.0.0.1", "::1")
 
@@ -73,8 +74,9 @@ class Inventory:
         """Return the hosts of a playbook's pattern, which is that group by default."""
         pattern = self.read("localhost", variable)
         if pattern is None:
-            # Ansible warns about a pattern that names no group and no host.
-            return sorted(self.match(group)) if group in self.groups or group in self.groups["all"] else []
+            # Ansible warns about a pattern that names no group and no host. A host can have the name of the group.
+            namesakes = [host for host in self.groups.get("all", ()) if host == group]
+            return sorted(self.groups.get(group, namesakes))
         return sorted(self.match(",".join(pattern) if isinstance(pattern, list) else pattern)) if pattern else []
 
     def is_true(self, host: str, variable: str) -> bool:
@@ -126,7 +128,7 @@ class Inventory:
     @cached_property
     def vault_nodes(self) -> list[Server]:
         """The nodes of both sites."""
-        hosts = [host for group in ("vault", "vault_site_b") for host in sorted(self.groups.get(group, ()))]
+        hosts = [host for group in GROUPS.values() for host in sorted(self.groups.get(group, ()))]
         return [Server(host, self._get_vault_url(host)) for host in hosts]
 
     def _get_vault_url(self, host: str) -> str:

@@ -9,6 +9,7 @@ results repeat the address. An invalid address is left for the client to refuse.
 
 from __future__ import annotations
 
+import ipaddress
 import re
 import socket
 from contextlib import suppress
@@ -57,6 +58,15 @@ def normalize_server_name(name: str) -> str:
 def has_credentials(address: str) -> bool:
     """Return whether an address has a user name, a password or a query string, which may contain a token."""
     return bool(re.search(r"@|[?#].", address))
+
+
+def is_address(name: str) -> bool:
+    """Return whether a name is an IP address."""
+    try:
+        ipaddress.ip_address(name)
+    except ValueError:
+        return False
+    return True
 
 
 def format_host_port(host: str, port: int) -> str:

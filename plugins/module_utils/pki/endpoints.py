@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import ipaddress
 import select
 import socket
 import time
@@ -19,7 +18,7 @@ from ..base.disk.files import read_regular
 from ..base.errors import TlsError
 from ..base.text_files import decode_text
 from ..base.untrusted import MAX_BYTES
-from ..net.addresses import normalize_server_name
+from ..net.addresses import is_address, normalize_server_name
 from ..net.deadline import disconnect_after
 from .chain import Bundle, ChainVerdict, parse_certificates, verify_chain
 
@@ -130,7 +129,7 @@ def shake_hands(connection: SSL.Connection, sock: socket.socket, endpoint: Endpo
     """Run a client's handshake within `timeout` seconds. Raises OSError, UnicodeError and SSL.Error."""
     deadline = time.monotonic() + timeout
     name = normalize_server_name(endpoint.server_name or endpoint.host)
-    if not _is_address(name):
+    if not is_address(name):
         connection.set_tlsext_host_name(name.encode("idna"))
     connection.set_connect_state()
     sock.setblocking(False)
@@ -228,14 +227,6 @@ def _verify_file(path: str, bundle: Bundle) -> EndpointResult:
     if not chain:
         return EndpointResult(path, None, f"{path} contains no PEM certificate.")
     return _verify_chain(path, chain, bundle)
-
-
-def _is_address(host: str) -> bool:
-    try:
-        ipaddress.ip_address(host)
-    except ValueError:
-        return False
-    return True
 
 
 def call_in_time(operation: Callable[[], Any], sock: socket.socket, deadline: float) -> Any:

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import base64
-import ipaddress
 import re
 from collections.abc import Sequence
 from contextlib import suppress
@@ -16,15 +15,6 @@ TEMPORARY_CA = "custodes temporary CA"
 """The start of the CA's common name. Later runs recognize the CA by it."""
 _MAX_CHOICES = 64
 _CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----\n?")
-
-
-def is_address(name: str) -> bool:
-    """Return whether a name is an IP address."""
-    try:
-        ipaddress.ip_address(name)
-    except ValueError:
-        return False
-    return True
 
 
 def list_choices(required: Sequence[str], optional: Sequence[str]) -> list[list[str]]:

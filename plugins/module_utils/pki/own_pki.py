@@ -12,13 +12,14 @@ from fnmatch import fnmatchcase
 from typing import Any, NamedTuple, TypedDict
 
 from ..base.errors import TlsError, VaultApiError, VaultError
+from ..net.addresses import is_address
 from ..vault_api.client import VaultClient
 from ..vault_api.mounts.pki import find_mounts
 from ..vault_api.survey import Survey
 from .certificates import is_signed_by
 from .chain import get_alt_names, parse_certificates
 from .node_certificates import NodeCertificate, check_chain, format_pem, list_requested_names, read_key_type, read_leaf
-from .node_names import is_address, is_temporary
+from .node_names import is_temporary
 
 with suppress(ImportError):
     from cryptography import x509

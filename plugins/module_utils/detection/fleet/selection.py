@@ -8,7 +8,6 @@ Ansible only warns about a source that it cannot read and about a pattern that m
 
 from __future__ import annotations
 
-import ipaddress
 import os
 import re
 import subprocess
@@ -19,6 +18,7 @@ from contextlib import suppress
 from ...base.disk.files import read_regular
 from ...base.playbooks.inventory_files import is_encrypted
 from ...base.untrusted import MAX_BYTES
+from ...net.addresses import is_address
 from ..findings import one_line
 from .rollout import name_hosts
 
@@ -37,7 +37,7 @@ def find_empty_patterns(patterns: Iterable[str], match: Callable[[str], Sequence
 def _iter_terms(pattern: str) -> Iterator[str]:
     """Split a pattern as Ansible does: at commas, or else at colons, unless it is one address."""
     terms = pattern.split(",")
-    if len(terms) == 1 and not _is_address(pattern):
+    if len(terms) == 1 and not is_address(pattern):
         terms = re.findall(r"(?:[^\s:\[\]]|\[[^\]]*\])+", pattern)
     for term in filter(None, map(str.strip, terms)):
         if term.startswith("@"):
@@ -45,12 +45,6 @@ def _iter_terms(pattern: str) -> Iterator[str]:
                 yield from os.fsdecode(read_regular(os.path.realpath(term[1:]), MAX_BYTES)).split()
         else:
             yield term
-
-
-def _is_address(text: str) -> bool:
-    with suppress(ValueError):
-        return bool(ipaddress.ip_address(text))
-    return False
 
 
 def find_unread_sources(sources: Sequence[str], hosts: Collection[str]) -> Iterator[str]:

@@ -9,13 +9,13 @@ The result is a `Shipping`, which a recovery kit stores. `list_sources` makes th
 from __future__ import annotations
 
 import glob
-import ipaddress
 import posixpath
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypedDict
 
 from ...base.errors import LogsError
+from ...net.addresses import is_address
 from ..host.default_inputs import PRODUCTS
 from ..host.rotation import ROTATED_SUFFIX
 from .access import ALIASES, Access, Options
@@ -127,20 +127,12 @@ def _locate(backend: Options) -> tuple[str, str]:
 
 def _list_hostnames(node: Node) -> Iterable[str]:
     names = [node.name, node.hostname]
-    if not node.hostname and not _is_address(node.name):
+    if not node.hostname and not is_address(node.name):
         names.append(node.name.partition(".")[0])
     valid = list(filter(_HOSTNAME.fullmatch, names))
     if not node.hostname and node.name in valid and "." not in node.name:
         valid.append(f"{node.name}.*")
     return valid
-
-
-def _is_address(name: str) -> bool:
-    try:
-        ipaddress.ip_address(name)
-    except ValueError:
-        return False
-    return True
 
 
 def _list_file_patterns(path: str) -> list[str]:

@@ -16,7 +16,7 @@ from contextlib import ExitStack
 from typing import Any
 
 from ....base.errors import TlsError
-from ....pki.node_names import is_address
+from ....net.addresses import is_address
 
 # The numbers are from obj_mac.h and bio.h.
 _ALGORITHMS = {"rsa": 6, "ec": 408, "ed25519": 1087}

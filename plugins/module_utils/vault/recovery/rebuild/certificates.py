@@ -12,8 +12,9 @@ from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from typing import Any, TypedDict
 
+from ....net.addresses import is_address
 from ....pki.node_certificates import format_pem, list_requested_names
-from ....pki.node_names import TEMPORARY_CA, is_address
+from ....pki.node_names import TEMPORARY_CA
 
 with suppress(ImportError):
     from cryptography import x509

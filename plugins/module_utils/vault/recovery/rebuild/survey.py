@@ -12,10 +12,9 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ....base.errors import RecoveryError
-from ....net.addresses import resolve_name
+from ....net.addresses import is_address, resolve_name
 from ....pki.chain import matches_host
 from ....pki.node_certificates import read_leaf
-from ....pki.node_names import is_address
 from ....vault_api.route import Route
 from ...node.new_host.blank_host import BUILDABLE_STATES, HostState
 from ...node.origin_query import query_nodes
