@@ -1,7 +1,7 @@
 ---
 # List what a recovery has lost, from the audit log, and withdraw the access that is valid again.
 #
-#   ansible-playbook custodes.security_dr.review_lost_window -e @lost-window.yml -e @secrets.yml --ask-vault-pass
+#   ansible-playbook -i inventory custodes.security_dr.review_lost_window --ask-vault-pass
 #
 # Without vault_lost_window_until, or with --check, the playbook changes nothing. See docs/reference/lost-window.md.
 #
