@@ -9,6 +9,7 @@ Those of 06d71445 are from its backup, standby and restore test, with a simulate
 and an encrypted snapshot. The key of the latter is that of the configuration snapshot.
 Those of e9f57ceb are from protect_vault and its timers, with a real Vault.
 Those of 2a401dbb and 32a75d5d are too, with OpenBao.
+Those of a6cb43ae are from `custodes raft-log` and prove_vault, with OpenBao. The name of the host was replaced.
 """
 
 from __future__ import annotations
@@ -47,7 +48,7 @@ from unit.vault.backup.test_job import world  # noqa: F401
 from unit.vault.backup.test_sites import estate  # noqa: F401
 
 RELEASED = Path(__file__).parents[3] / "released"
-each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "e9f57ceb", "2a401dbb", "32a75d5d"])
+each_commit = pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "e9f57ceb", "2a401dbb", "32a75d5d", "a6cb43ae"])
 
 
 def copy(commit, kind, tmp_path):
@@ -66,7 +67,7 @@ def make_newer(directory, pattern):
     path.write_text(json.dumps({**json.loads(path.read_text()), "format": 2}))
 
 
-@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445", "e9f57ceb", "2a401dbb", "32a75d5d"])
+@pytest.mark.parametrize("commit", ["fec4a4d", "38bdca7f", "06d71445", "e9f57ceb", "2a401dbb", "32a75d5d", "a6cb43ae"])
 def test_snapshot_is_fetched_with_its_manifest(capsys, tmp_path, commit):
     store = copy(commit, "snapshot_store", tmp_path)
     fetch = Runner(capsys, "vault_snapshot_fetch", stores=[options(store)], dest=str(tmp_path))

@@ -165,9 +165,10 @@ def test_unreadable_release_keeps_the_earlier_one(kit, cluster):
     assert not result.changed
 
 
-def test_namespace_of_a_release_opens_whole_and_is_installed(kit, cluster):
-    """The fixture `kit` of 32a75d5d wrote the samples from its simulated objects. Nothing was replaced."""
-    for name, content in read_all(RELEASED / "32a75d5d/kubernetes").items():
+@pytest.mark.parametrize("commit", ["32a75d5d", "a6cb43ae"])
+def test_namespace_of_a_release_opens_whole_and_is_installed(kit, cluster, commit):
+    """The fixture `kit` of each commit wrote the samples from its simulated objects. Nothing was replaced."""
+    for name, content in read_all(RELEASED / commit / "kubernetes").items():
         (kit / "kubernetes" / name.removesuffix(".txt")).write_bytes(content)
     old = json.loads((kit / namespace.FILE).read_text())
     assert old.items() <= {"format": 1, **vars(namespace.read_namespace(kit))}.items()

@@ -183,6 +183,16 @@ def test_a_released_kit_and_record_show_what_they_can(path, tmp_path, commit, ch
     assert check_staleness([store], read_edition(path)._replace(**changes)).is_old == is_old
 
 
+@pytest.mark.parametrize(("changes", "is_old"), [({}, False), ({"revisions": ["0123456789abcdef"]}, True)])
+def test_a_released_record_knows_the_revision_of_its_kit(path, tmp_path, changes, is_old):  # noqa: F811
+    plant_sample(path, "a6cb43ae")
+    store = {**as_store(copy("a6cb43ae", "snapshot_store", tmp_path)), "log_key": "0" * 64}
+    edition = read_edition(path)
+    assert edition.revisions[-1] == "eba6ae53fa37b202"
+    found = check_staleness([store], edition._replace(**changes))
+    assert (found.is_old, found.unchecked) == (is_old, [])
+
+
 @pytest.mark.parametrize("text", ["{", '{"format": 2}'])
 def test_an_unreadable_record_is_named_and_outdates_no_kit(site, tmp_path, text):
     kit = site.back_up_to("a")

@@ -8,7 +8,8 @@ N.json is the journal after N steps. The lock of a node is from the module vault
 lost window is from vault_lost_window_review. eaeefc41 and e99628c3 ran only the first playbook. restart_journal is from
 a second run, on a node without cluster_name, which restarts in step 7. e9f57ceb has only a record, from the kit of a
 cluster with a simulated KMS. Its paths and its operator were replaced. So were those of 2a401dbb and 32a75d5d, which
-have replayed the log of OpenBao onto a blank host.
+have replayed the log of OpenBao onto a blank host. a6cb43ae has replayed it onto three empty nodes. Its paths, its
+operator and the name of its host were replaced.
 """
 
 from __future__ import annotations
@@ -171,10 +172,12 @@ def test_recovery_resumes_before_and_after_its_restart(
     assert plan_with_a_host(start, source, tmp_path, old["snapshot"], steps=steps) == ("verify", restart)
 
 
-@pytest.mark.parametrize("commit", ["2a401dbb", "32a75d5d"])
+@pytest.mark.parametrize(
+    ("commit", "kind"), [("2a401dbb", "rebuild"), ("32a75d5d", "rebuild"), ("a6cb43ae", "recovery")]
+)
 @pytest.mark.parametrize(("steps", "action"), [(3, "initialize"), (8, "verify")])
-def test_a_recovery_onto_blank_hosts_resumes(start, vault, tmp_path, monkeypatch, commit, steps, action):
-    source = RELEASED / commit / f"rebuild_journal/{steps}.json"
+def test_a_recovery_with_a_replayed_log_resumes(start, vault, tmp_path, monkeypatch, commit, kind, steps, action):
+    source = RELEASED / commit / f"{kind}_journal/{steps}.json"
     old = copy(source, tmp_path / "journal.json")
     assert Journal.load(tmp_path).data == old
     shutil.copy(RELEASED / commit / "kit/vault-ca.pem.txt", tmp_path / "nodes-ca.pem")
@@ -186,7 +189,7 @@ def test_a_recovery_onto_blank_hosts_resumes(start, vault, tmp_path, monkeypatch
         monkeypatch.setitem(fake.SEAL, "cluster_id", snapshot["manifest"]["cluster_id"])
         fake.node(vault, fake.URL, 200, version="2.7.2")
     assert plan_with_a_host(start, source, tmp_path, snapshot) == (action, None)
-    assert Journal.load(tmp_path).state["rebuild"] == old["rebuild"]
+    assert Journal.load(tmp_path).state.get("rebuild") == old.get("rebuild")
 
 
 def test_a_rebuilt_host_belongs_to_its_recovery(tmp_path, monkeypatch):
@@ -271,7 +274,7 @@ class TestRecord:
         snapshot = last_journal(commit)["snapshot"] if commit in COMMITS else record["snapshot"]
         assert plan(vault, clock, tmp_path, snapshot, now)["action"] == "nothing"
 
-    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb", "2a401dbb", "32a75d5d"])
+    @pytest.mark.parametrize("commit", [*COMMITS, "e9f57ceb", "2a401dbb", "32a75d5d", "a6cb43ae"])
     def test_gives_the_lost_window_unless_a_later_one_is_unreadable(self, tmp_path, commit):
         [source] = (RELEASED / commit / "recovery_record").iterdir()
         record = copy(source, tmp_path / source.name, status="failed")
