@@ -1,14 +1,15 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Open the files that the releases fec4a4d, 38bdca7f, 2a401dbb and 32a75d5d wrote for host detection and the watchdog.
+"""Open the files that releases wrote for host detection and the watchdog.
 
 Each release wrote its samples as root, with simulated servers and a webhook that returned 503:
 
 - detection: `job.run` on the tree of the fixture `host`, again after /etc/cron.d/COMMIT was added, and `job.run_sweep`.
   The clock showed 2096, so that the files of a test are older than the baseline. For baseline-2023.json they are newer.
-- 32a75d5d, without a webhook: a baseline, the acceptance of a key and of a listener, and the finding /etc/cron.d/open.
-- watchdog: one `run` of the watchdog while Alertmanager returned 503.
+- 32a75d5d and a6cb43ae, without a webhook: a baseline, the acceptance of a key and of a listener, and the finding
+  /etc/cron.d/open.
+- watchdog: one `run` of the watchdog while Alertmanager returned 503. a6cb43ae made two.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.times im
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job, sweep
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import baseline
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import history, rollout
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state import scan_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring import watchdog
@@ -175,7 +176,12 @@ def test_waiting_alerts_are_sent_once_and_resolved(host, received, commits):
 
 
 @pytest.mark.parametrize(
-    "samples", [["fec4a4d/watchdog/memory.json"], ["fec4a4d/watchdog/memory.json", "38bdca7f/watchdog/state.json"]]
+    "samples",
+    [
+        ["fec4a4d/watchdog/memory.json"],
+        ["fec4a4d/watchdog/memory.json", "38bdca7f/watchdog/state.json"],
+        ["a6cb43ae/watchdog/state.json"],
+    ],
 )
 def test_watchdog_continues_an_outage(tmp_path, received, samples):
     waiting = [event for sample in samples for event in list_waiting(install(tmp_path, sample))]
@@ -207,24 +213,56 @@ def test_baseline_and_sweep_open(host, commit, findings):
 
 
 @as_root
-def test_acceptances_and_open_findings_outlast_the_upgrade(tmp_path, monkeypatch):
+@pytest.mark.parametrize(("commit", "open_id"), [("32a75d5d", "f8fe5202b61ee99e"), ("a6cb43ae", "f3bb2ed77f4423cd")])
+def test_acceptances_and_open_findings_outlast_the_upgrade(tmp_path, monkeypatch, commit, open_id):
     # Within the boot that wrote the state, the time since then would count as a gap in the scans.
     monkeypatch.setattr(job, "_read_boot_id", lambda: "a later boot")
     host = Host(tmp_path)
     host.now = NOW
     host.state.mkdir(mode=0o700)
     for name in ("baseline.json", "state.json", "accepted.json"):
-        install(host.state, f"32a75d5d/detection/{name}")
+        install(host.state, f"{commit}/detection/{name}")
     keys = write(host, "root/.ssh/authorized_keys", "ssh-ed25519 AAAA old\nssh-ed25519 BBBB accepted\n")
     write(host, "proc/net/tcp", "  sl\n 0: 010200C0:1F90 00000000:0000 0A 0:0 0:0 0 0 0 77\n")
     write(host, "etc/cron.d/open")
     # Until the rollout, the released scanner must know the IDs that the controller shows.
-    assert scan_state.ScanState.load(host.scan_state).list_open_findings()[0]["id"] == "f8fe5202b61ee99e"
+    assert scan_state.ScanState.load(host.scan_state).list_open_findings()[0]["id"] == open_id
     findings = [one for one in host.run()["findings"] if one["severity"] != "info"]
     assert [(one["subject"], one["state"]) for one in findings] == [("/etc/cron.d/open", "ongoing")]
     keys.write_text("ssh-ed25519 AAAA old\n")
     (line,) = host.run()["findings"][0]["evidence"]["lines"]
     assert (line[0], line.split()[-1]) == ("-", "accepted")
+
+
+@as_root
+def test_the_recorded_lines_show_what_has_changed_before_the_first_scan(tmp_path):
+    """The host no longer has the earlier content, so the removed lines can come only from lines.txt."""
+    host = Host(tmp_path)
+    host.now = NOW
+    host.state.mkdir(mode=0o700)
+    for name in ("baseline.json", "accepted.json", "lines.txt"):
+        install(host.state, f"a6cb43ae/detection/{name}")
+    write(host, "root/.ssh/authorized_keys", "ssh-ed25519 AAAA old\n")
+    write(host, "etc/cron.d/backup", "0 4 * * * root backup\n")
+    findings = [one for one in host.run()["findings"] if one["severity"] != "info"]
+    assert {one["subject"]: sorted(one["evidence"]["lines"]) for one in findings} == {
+        "/etc/cron.d/backup": ["+ 0 4 * * * root backup", "- 0 3 * * * root backup"],
+        "/root/.ssh/authorized_keys": ["- ssh-ed25519 SHA256:CcCKY/wrEaUM+I629sBixyeWSgyCiAj+RsdArzoziXo accepted"],
+    }
+
+
+def test_the_log_of_alerts_gives_every_event():
+    directory = RELEASED / "a6cb43ae/detection"
+    scanner = SimpleNamespace(log_directory=str(directory), state=scan_state.ScanState())
+    events = list(history.iter_events(scanner, 0))
+    assert [(event["state"], event["rule"], event.get("accepted_by")) for event in events] == [
+        ("new", "baseline.written", None),
+        ("new", "listener.unexpected", None),
+        ("new", "persistence.authorized_keys", None),
+        ("resolved", "listener.unexpected", "ada"),
+        ("resolved", "persistence.authorized_keys", "ada"),
+        ("new", "schedule.cron", None),
+    ]
 
 
 def test_later_versions_are_refused_and_kept(host, monkeypatch):
