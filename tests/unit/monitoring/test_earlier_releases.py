@@ -4,21 +4,33 @@
 """Test the Alertmanager files, alert names and annotations of earlier releases.
 
 The samples are the output of each release's alertmanager_config (one webhook in `critical`, reload=false), and of its
-role monitoring_rules (monitoring_rules_components=[host_detection]).
+role monitoring_rules (monitoring_rules_components=[host_detection]). a6cb43ae has only the rule files. Its Prometheus
+scraped itself in the job `core`.
 """
 
 from __future__ import annotations
 
 import json
+from types import SimpleNamespace
 
 import pytest
+import yaml
 from ansible.errors import AnsibleFilterError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_exact_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.api import Alertmanager
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.counters import read_counters
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import route_alert
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.receivers import Receivers
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.assessment.stack import Notifier
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.record import read_record
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.selection import (
+    parse_installed,
+)
 from tools.checkout import ROOT
 from unit.modules.runner import Runner
 from unit.monitoring.test_alertmanager_files import GROUP, Site
 from unit.monitoring.test_overrides import customize, find
+from unit.monitoring.test_receivers import HOOK, PAGER, configure, to
 
 RELEASED = ROOT / "tests" / "released"
 NAMES = {"fec4a4d": "HostDetectionBlind", "38bdca7f": "HostDetectionBlindSpots"}
@@ -58,9 +70,19 @@ def read_installed(release):
     return (RELEASED / release / "alert_rules" / "host-detection.yml.txt").read_text()
 
 
-@pytest.mark.parametrize("release", NAMES)
-def test_an_upgraded_server_keeps_the_name_of_its_alert(release):
-    assert [rule["alert"] for rule in blind_rules(installed=read_installed(release))] == [NAMES[release]]
+@pytest.mark.parametrize(("release", "name"), [*NAMES.items(), ("a6cb43ae", "HostDetectionBlind")])
+def test_an_upgraded_server_keeps_the_name_of_its_alert(release, name):
+    assert [rule["alert"] for rule in blind_rules(installed=read_installed(release))] == [name]
+
+
+def test_the_installed_rules_give_their_jobs_components_and_alerts():
+    files = {file.stem: file.read_text() for file in (RELEASED / "a6cb43ae/alert_rules").iterdir()}
+    installed = parse_installed(files)
+    assert (installed.jobs, installed.instances) == ({"prometheus": ["core"]}, {})
+    assert installed.components == {"prometheus", "host_detection"}
+    groups = [group for text in files.values() for group in yaml.safe_load(text)["groups"]]
+    alerts = [rule for group in groups for rule in group["rules"] if "alert" in rule]
+    assert installed.alerts == {(rule["alert"], rule["labels"]["severity"]) for rule in alerts}
 
 
 @pytest.mark.parametrize("name", NAMES.values())
@@ -89,3 +111,27 @@ def test_the_record_of_the_watched_workloads_opens_whole():
     text = (RELEASED / "32a75d5d/watched.json").read_text()
     record = read_record({"metadata": {"annotations": {"custodes/watched": text}}}, "stack")
     assert json.loads(record.format()) == json.loads(text)
+
+
+@pytest.mark.parametrize(
+    ("labels", "health", "evidence"),
+    [
+        pytest.param(HOOK, "PROVEN", "passed a test alert at 2027-01-04", id="shared counters"),
+        pytest.param(PAGER, "DOUBTFUL", "2 accepted, 1 failed", id="a reload may have reset its own counters"),
+    ],
+)
+def test_the_receipt_of_a_delivery_test_counts_with_shared_counters(labels, health, evidence):
+    """test_alert_delivery of a6cb43ae left the receipt in a real Alertmanager, after one failed request.
+
+    The samples are the responses of its API. metrics.txt has only the lines that `read_counters` needs for webhooks.
+    """
+    samples, config = RELEASED / "a6cb43ae/delivery_receipt", configure(to("pager"))
+    metrics = (samples / "metrics.txt").read_text().replace(HOOK, labels)
+    counters = read_counters(lambda *_request: (200, metrics), "")
+    started_at = parse_exact_time("2027-01-04T19:44:12.298Z")
+    notifier = Notifier("http://a", started_at, "", 0, [], [], counters=counters, config=config)
+    notifier.expired_silences = json.loads((samples / "silences.json").read_text())
+    receivers = Receivers(SimpleNamespace(notifiers=[notifier], identities={}), started_at + 60)
+    finding = receivers.judge(notifier, *route_alert(config, {}))
+    assert finding.health.name == health
+    assert evidence in finding.evidence

@@ -93,8 +93,9 @@ def test_an_installation_with_the_earlier_default_stays_as_it_is(config_format):
 
 
 @pytest.mark.parametrize("name", ["custodes.yaml.txt", "custodes.conf.txt"])
-def test_the_inputs_of_a_released_configuration_are_not_taken_for_an_audit_log(name):
-    installed = describe_installed((ROOT / "tests/released/38bdca7f/fluent_bit" / name).read_text())
+@pytest.mark.parametrize("commit", ["38bdca7f", "a6cb43ae"])
+def test_the_inputs_of_a_released_configuration_are_not_taken_for_an_audit_log(commit, name):
+    installed = describe_installed((ROOT / "tests/released" / commit / "fluent_bit" / name).read_text())
     assert installed["shipped_audit_files"] == []
 
 

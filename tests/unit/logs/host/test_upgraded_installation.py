@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import disk
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.installed import read_installed
 from ansible_collections.custodes.security_dr.plugins.modules.internal import fluent_bit_config
 from unit.modules.runner import Runner
 
@@ -58,7 +59,7 @@ def settings(file):
 
 
 @pytest.mark.parametrize("name", FORMATS)
-@pytest.mark.parametrize(("commit", "expected"), [("fec4a4d", EARLIER), ("38bdca7f", CURRENT)])
+@pytest.mark.parametrize(("commit", "expected"), [("fec4a4d", EARLIER), ("38bdca7f", CURRENT), ("a6cb43ae", CURRENT)])
 def test_an_upgrade_keeps_the_local_file_the_queues_and_the_positions(run, directory, name, commit, expected):
     file = install(directory, commit, name)
     positions = re.findall(r"/\S+\.db", file.read_text())
@@ -66,6 +67,19 @@ def test_an_upgrade_keeps_the_local_file_the_queues_and_the_positions(run, direc
     assert settings(file) == expected
     assert re.findall(r"/\S+\.db", file.read_text()) == positions
     assert run(**FORMATS[name])["changed"] is False
+
+
+@pytest.mark.parametrize("name", ["custodes.yaml", "custodes.conf"])
+def test_an_installed_pipeline_gives_its_inputs_and_backends(directory, name):
+    installed = read_installed(str(install(directory, "a6cb43ae", name)), "/absent")
+    assert [one["name"] for one in installed.inputs] == ["systemd", "tail", "dummy"]
+    assert installed.storage_path == "/var/lib/fluent-bit/storage"
+    assert installed.metrics_url == "http://127.0.0.1:2020/api/v2/metrics/prometheus"
+    loki = {"uri": "/loki/api/v1/push", "labels": {"job": "fluent-bit"}}
+    assert installed.describe_backends() == {
+        "primary": {**OPTIONS["primary"], **loki, "tls": True, "ca_pem": ""},
+        "secondary": {**OPTIONS["secondary"], "tls": True, "ca_pem": ""},
+    }
 
 
 def test_a_new_host_gets_the_current_defaults(run, directory):
