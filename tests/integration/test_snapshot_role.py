@@ -379,7 +379,7 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     sources = members(members(agent)["custodes.zip"])
     on_host = {name: zipapp._minify(code) for name, code in members(host_agent).items() if name.endswith(".py")}
     differing = {name for name, _code in sources.items() - on_host.items()}
-    assert differing == {"custodes/agent/pod.py", "custodes/catalog/edition.py"}
+    assert differing == {"custodes/agent/pod.py", "custodes/vault/catalog/edition.py"}
     pod = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]
     assert container["resources"] == {"limits": {"cpu": 2}, "requests": {"cpu": 0.5}}
