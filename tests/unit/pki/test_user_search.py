@@ -111,6 +111,21 @@ def test_a_service_names_files_through_its_configuration(tmp_path):
     assert "commented.pem" not in named
 
 
+@pytest.mark.parametrize(
+    ("unit", "module", "keeps_roots"),
+    [("client.service", "ssl", True), ("client.service", "json", False), ("custodes-raft-log.service", "ssl", False)],
+)
+def test_a_script_that_has_loaded_tls_may_keep_its_roots(unit, module, keeps_roots):
+    command = [sys.executable, "-I", "-S", "-c", f"import {module}, sys; print(flush=True); sys.stdin.read()"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        process.stdout.readline()
+        if "/libssl" not in Path(f"/proc/{process.pid}/maps").read_text() and module == "ssl":
+            pytest.skip("This Python has OpenSSL built in.")
+        running = services.Running(services.Service(unit), [str(process.pid)])
+        services._inspect(Proc(), running)
+    assert running.service.keeps_roots == keeps_roots
+
+
 def test_a_listener_is_found_with_its_chain(tmp_path):
     pair = make_cert("server", names=("a.example.com", "*.b.example.com"))
     (tmp_path / "server.pem").write_bytes(pair.key_pem + pair.pem)

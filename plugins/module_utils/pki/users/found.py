@@ -86,7 +86,7 @@ class Service:
     Attributes:
         name: its systemd unit, or else its program.
         is_ours: whether it is Fluent Bit with the collection's configuration.
-        keeps_roots: whether its runtime reads the system's roots only once.
+        keeps_roots: whether its runtime may read the system's roots only once.
         can_reload: whether its unit has a reload. It is read only for a unit that names a file with certificates.
         started_at: Unix time.
     """

@@ -31,6 +31,8 @@ _CONFIG_SUFFIXES = (".conf", ".cfg", ".cnf", ".ini", ".yml", ".yaml", ".json", "
 _TLS_DIRECTORY = re.compile(r"cert|ssl|tls|pki|crl|\bca\b")
 _FLUENT_BIT_CONFIGS = ("custodes.yaml", "custodes.conf")
 _GO_BUILD_ID = re.compile(rb"Go\x00\x00|Go build ID")
+_RUNTIMES = ("java", "node", "nodejs", "dotnet")
+_INTERPRETER = re.compile(r"python|ruby|perl|php")
 
 
 @dataclass
@@ -71,6 +73,8 @@ def _inspect(proc: Proc, running: Running) -> None:
     # The directory of systemd has the settings of all other services.
     if program.startswith("systemd"):
         return
+    # The collection's agents read the roots again for each connection.
+    is_agent = service.name.startswith("custodes-")
     arguments: set[str] = set()
     environment: set[str] = set()
     # A command that the service runs for a moment reads its files each time.
@@ -80,7 +84,7 @@ def _inspect(proc: Proc, running: Running) -> None:
             directory = proc.read_link(f"{pid}/cwd")
             arguments.update(_find_paths(os.fsdecode(proc.read_command(pid)), [directory], _CONFIG_SUFFIXES))
             environment.update(_find_paths(os.fsdecode(proc.read_command(pid, "environ")), [], ()))
-            service.keeps_roots |= _keeps_roots(proc, pid)
+            service.keeps_roots |= not is_agent and _keeps_roots(proc, pid)
     service.started_at = max(time.time() - proc.read_age(first), 0.0)
     service.is_ours = any(os.path.basename(path) in _FLUENT_BIT_CONFIGS for path in arguments)
     names = {program, re.split(r"[@.]", service.name)[0], re.split(r"[@.-]", service.name)[0]} - {""}
@@ -92,8 +96,17 @@ def _inspect(proc: Proc, running: Running) -> None:
 
 
 def _keeps_roots(proc: Proc, pid: str) -> bool:
-    """Go and Java read the system's roots at the first connection, and never again."""
-    return proc.read_name(pid) == "java" or bool(_GO_BUILD_ID.search(proc.read(f"{pid}/exe", 8192)))
+    """Go and the runtimes read the roots once. A script keeps them for as long as it keeps its TLS context."""
+    program = os.path.basename(proc.read_executable(pid)).removesuffix(" (deleted)")
+    if _INTERPRETER.match(program):
+        return _has_loaded_tls(proc, pid)
+    return program in _RUNTIMES or bool(_GO_BUILD_ID.search(proc.read(f"{pid}/exe", 8192)))
+
+
+def _has_loaded_tls(proc: Proc, pid: str) -> bool:
+    # Not through base/: a file of /proc has no size.
+    with open(f"{proc.root}/{pid}/maps", "rb") as maps:
+        return any(b"/libssl" in line for line in maps)
 
 
 def _read_configurations(starts: list[str]) -> set[str]:
