@@ -53,7 +53,7 @@ def search_marker(options: Mapping[str, Any]) -> dict[str, Any]:
             reasons += f" {search.SEARCH_ADVICE}"
         error = LogsError(
             f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons} "
-            "Read the shipper's log on the host (journalctl -u fluent-bit), and see docs/guides/logs.md."
+            "Check that the shipper runs, and read its log (systemctl status fluent-bit). See docs/guides/logs.md."
         )
         error.fields = {"backends": results, "summary": summary}
         raise error
