@@ -16,6 +16,8 @@ bugfixes:
   - >-
     Drill: dr_drill - the time of the logs part begins with the test line, so a slow controller or host no longer misses the objective.
   - >-
+    Drill: dr_drill - a rehearsal warns if the drill would not start for lack of ``dr_drill_alertmanagers``.
+  - >-
     Drill: dr_drill - an earlier page in a webhook no longer blocks the monitoring part.
   - >-
     Drill: dr_drill - a relative path, such as an output's ``ca_file``, is also found beside the inventory, and a wrong one is reported instead of missing

@@ -105,6 +105,7 @@ unsigned:
   sample: []
 """
 
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -154,13 +155,20 @@ def _sign_or_verify(module: SecurityDrModule, signer: Any) -> dict[str, Any]:
         raise DrillError(f"Cannot verify the signatures: there are no drill records in {path}. Check the path option.")
     invalid, unsigned = signature.verify_records(records, signer)
     if invalid or (unsigned and options["required"]):
-        problems = [f"{name} has an invalid signature." for name in invalid]
-        problems += [f"{name} is not signed." for name in unsigned]
-        raise DrillError(
-            f"{' '.join(problems)} Either the records were modified by a person without the key, or they were signed "
-            f"with a key other than {options['key']}."
-        )
+        raise DrillError(" ".join(_explain(invalid, unsigned, options["key"])))
     return {"changed": False, "unsigned": unsigned}
+
+
+def _explain(invalid: Sequence[str], unsigned: Sequence[str], key: str) -> Iterator[str]:
+    yield from (f"{name} has an invalid signature." for name in invalid)
+    if invalid:
+        yield f"Such a record was modified by a person without the key, or was signed with a key other than {key}."
+    yield from (f"{name} is not signed." for name in unsigned)
+    if unsigned:
+        yield (
+            "A killed drill can leave such a record, and so can a person without the key. Check its content, and "
+            "sign it only if it is true (docs/guides/drills.md#records)."
+        )
 
 
 if __name__ == "__main__":

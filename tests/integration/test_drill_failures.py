@@ -100,7 +100,8 @@ def test_drill_keeps_others_out_and_is_rolled_back_and_recorded_after_a_kill(sit
     later = rehearsal.run("--tags", "alerting", dr_drill_signature=signer)
     assert later.rc == 0, later.output
     verify = replace(rehearsal, name="playbooks/verify_drill_records.yml")
-    assert f"{name} is not signed" in verify.run(dr_drill_verify_signature=signer).flat_output
+    output = verify.run(dr_drill_verify_signature=signer).flat_output
+    assert (f"{name} is not signed" in output, "was modified" in output) == (True, False)
     assert "There are no drill records" in verify.run(dr_drill_records=str(tmp_path / "another")).flat_output
 
 

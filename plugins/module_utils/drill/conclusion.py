@@ -41,6 +41,8 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
         summary.append(f"{loss.verdict}: Lose at most {loss.objective:g} s of data (vault_rpo)")
     summary += [_describe_not_drilled(name, needs) for name, needs in settings.not_drilled.items()]
     summary += _warn_of_aborts(record)
+    if settings.has_stopping_part and not settings.alertmanagers:
+        summary.append("WARNING: A drill of these parts does not start without dr_drill_alertmanagers. Set it.")
     if outcome["report"].get("changed"):
         summary.append(f"Report: {settings.records}/report.html")
     summary += [f"Hash for the ticket: {record['sha256']}", file]

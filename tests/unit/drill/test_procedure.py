@@ -103,6 +103,12 @@ def test_a_rehearsal_names_an_alert_that_only_the_host_of_the_fault_sees():
     assert "Down fires" in list_warnings(part)[0]
 
 
+@pytest.mark.parametrize(("name", "warnings"), [("logs", 1), ("vault", 0)])
+def test_a_rehearsal_warns_that_a_drill_with_a_fault_needs_an_alertmanager(name, warnings):
+    part = running(name, progress=DRY, parts=[name], mode="rehearsal", alertmanagers=[])
+    assert ["dr_drill_alertmanagers" in warning for warning in list_warnings(part)] == [True] * warnings
+
+
 def list_warnings(part):
     parts = [{"name": "logs", "title": "", "verdict": "passed", **part.result}] * 2
     record = {"mode": "rehearsal", "verdict": "passed", "sha256": "", "parts": parts}

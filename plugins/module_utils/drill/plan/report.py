@@ -55,7 +55,10 @@ def _iter_steps(draft: Draft, path: Path, command: str, settings: Settings) -> I
     if path == reviewed:
         yield Fix(f"Review {path}. This rehearsal has not used it, unless you have loaded it.")
     else:
-        advice = f"{NAME} differs from what the hosts have now, and was not changed. Compare the files:"
+        advice = (
+            f"{NAME} differs from what the hosts have now, and was not changed. Compare the files, and copy the "
+            f"changes that you accept into {NAME}:"
+        )
         yield Fix(advice, shlex.join(["diff", str(reviewed), str(path)]))
     needed = dict.fromkeys(one.to_type[0] for one in draft.proposals.values() if one.values and one.to_type)
     names = [name for name in needed if not getattr(settings, name.removeprefix("dr_drill_"))]
