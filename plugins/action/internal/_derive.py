@@ -115,6 +115,9 @@ class ActionModule(Action):
     def _derive_scraping(self) -> Derived:
         if not self._unset:
             return Derived()
+        if self._read("monitoring_rules_state") != "present":
+            # The role still writes prometheus.yml, and the operator's own rules need the Alertmanagers.
+            return scraping.derive_alertmanagers(self._inventory, self._unset)
         rules = f"{self._read('monitoring_rules_directory')}/{rule_paths.MAIN_FILE}"
         host = self._call("inspect", {"texts": {"rules": rules}})
         installed = scraping.Installed(host["ca_files"], host["rules"])

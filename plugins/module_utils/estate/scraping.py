@@ -39,9 +39,7 @@ def derive_scraping(
     inventory: Inventory, unset: Unset, targets: Mapping[str, Any], installed: Installed, now: float
 ) -> Derived:
     """Return the values of the role monitoring_rules. `targets` are those that the operator has set."""
-    derived = Derived()
-    if "monitoring_rules_alertmanagers" in unset and inventory.alertmanagers:
-        derived.settings["monitoring_rules_alertmanagers"] = list_addresses(inventory.alertmanagers)
+    derived = derive_alertmanagers(inventory, unset)
     if "monitoring_rules_targets" in unset and inventory.prometheus:
         targets = derived.settings["monitoring_rules_targets"] = _list_targets(inventory, derived)
         if options := _describe_vault_job(inventory, derived, installed) if "vault" in targets else {}:
@@ -53,6 +51,13 @@ def derive_scraping(
         derived.settings["monitoring_rules_blackbox"] = BLACKBOX
         derived.private["blackbox"] = {"modules": _describe_probes(inventory, derived, installed)}
     return derived
+
+
+def derive_alertmanagers(inventory: Inventory, unset: Unset) -> Derived:
+    """Return the servers to which Prometheus sends its alerts."""
+    if "monitoring_rules_alertmanagers" not in unset or not inventory.alertmanagers:
+        return Derived()
+    return Derived({"monitoring_rules_alertmanagers": list_addresses(inventory.alertmanagers)})
 
 
 def _list_targets(inventory: Inventory, derived: Derived) -> dict[str, Any]:

@@ -3,7 +3,7 @@
   custodes.security_dr._derive:
     step: monitoring_rules
   register: __monitoring_rules_derived
-  when: monitoring_rules_install | bool and __monitoring_rules_present
+  when: monitoring_rules_install | bool
 
 - name: Discover the jobs, the components and the paths of Prometheus
   custodes.security_dr._monitoring_plan:
@@ -56,7 +56,7 @@
         Cannot run {{ monitoring_rules_promtool }}, which checks the rules before they are installed. promtool is part of
         Prometheus. Set monitoring_rules_promtool to its path.
     - name: targets
-      met: "{{ not monitoring_rules_install | bool or monitoring_rules_targets.prometheus | default([]) | length > 0 }}"
+      met: "{{ not (monitoring_rules_install | bool and __monitoring_rules_present) or monitoring_rules_targets.prometheus | default([]) | length > 0 }}"
       message: monitoring_rules_targets has no target for the job prometheus. List both Prometheus servers, or remove the variable and use the group prometheus.
     - name: Alertmanagers
       met: "{{ not monitoring_rules_install | bool or monitoring_rules_alertmanagers | length > 0 }}"
