@@ -156,10 +156,11 @@ def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) 
         f"fluent_bit_{name}": {"type": "http", "host": host, "port": 1, "tls": False}
         for name, host in (("primary", "127.0.0.1"), ("secondary", "127.0.0.2"))
     }
-    # Values from -e are strings. An outage of half an hour needs a queue of 295 MB.
+    # Values from -e are strings. An outage of half an hour needs a queue of 295 MB for one input.
     result = playbook.run(
         "--check", "-e", "fluent_bit_outage_hours=0.5", "-e", "fluent_bit_install=false",
         log_pipeline_backends=backends, fluent_bit_queue_max_bytes=170_000_000, **outputs,
+        fluent_bit_inputs=[{"type": "journal"}],
     )  # fmt: skip
     assert "an outage of 1800 s at 100000 bytes per second needs 294672960" in result.flat_output
 
