@@ -194,7 +194,8 @@ def test_wrong_names_are_refused(ca, tmp_path, settings):
 
 @pytest.mark.extra
 def test_the_guide_creates_the_root_of_a_rebuilt_mount(ca, tmp_path):
-    (command,) = re.findall(r"\$ (ansible localhost -m custodes.security_dr.ca_issuer .*)", (ROOT / GUIDE).read_text())
+    guide = (ROOT / GUIDE).read_text().replace("\\\n", "")
+    (command,) = re.findall(r"\$ (ansible localhost -m custodes.security_dr.ca_issuer .*)", guide)
     (tmp_path / "old-root.pem").write_text(ca.root)
     ca.write("sys/mounts/pki", type="pki", config={"max_lease_ttl": "87600h"})
     login = {"VAULT_ADDR": ca.cluster.addresses[0], "VAULT_CACERT": str(ca.cluster.ca_file)}
