@@ -123,6 +123,13 @@ class Team:
             is_used and self._prometheus.query("up offset 15s") and not self._prometheus.query(f"{alerts} or up == 0")
         )
 
+    def remembers_all_targets(self):
+        """Return whether the median number of targets, with which our rule compares, outlasts another failure."""
+        if (self._setup.scrape, self._setup.rule) != ("catalog", "ours"):
+            return True
+        is_complete = 'security:job_targets:count{job="vault"} == bool 3'
+        return self._prometheus.query(f"sum_over_time((2 * ({is_complete}) - 1)[2h:1s]) > {OBJECTIVE}")
+
     def predict(self, ca_file):
         variables = {
             "monitoring_prometheus": self._prometheus.url,
@@ -179,6 +186,8 @@ def test_no_verdict_contradicts_the_receiver(lab, tmp_path):
             for vault in vaults.values():
                 vault.unseal()
             wait_for_health()
+            for setup, team in teams.items():
+                wait_for(f"{setup} has mostly seen all targets", team.remembers_all_targets, 3 * OBJECTIVE)
             since = time.time()
             victims = {address for vault in vaults.values() for address in vault.fail(failure)}
             for setup, team in teams.items():
