@@ -21,7 +21,7 @@ def conclude_logs(failure_reason="Down.", not_drilled=None, stop_on_failure=Fals
     record["parts"] = [part]
     outcome = {"record": {"record": record, "record_file": "r"}, "signatures": {}, "report": {}}
     outcome["summaries"] = {"logs": judged["summary"]}
-    settings = SimpleNamespace(mode="drill", heartbeats={}, not_drilled=not_drilled or {})
+    settings = SimpleNamespace(mode="drill", heartbeats={}, not_drilled=not_drilled or {}, has_stopping_part=False)
     return conclude(settings, outcome, check_mode=False)
 
 
