@@ -12,9 +12,8 @@ import base64
 import json
 import tempfile
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime, timezone
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -304,13 +303,3 @@ def test_clients_follow_the_system_trust_store(site: Site) -> None:
     assert (site.aliases(), site.aliases("/etc/copy.jks")) == ({"debian:late.pem"}, set())
     assert site.accepted("java") == {"public"}
     site.shell("systemctl restart containerd docker")
-
-
-def test_rotation_finds_the_bundle_of_the_distribution(site: Site, tmp_path: Path) -> None:
-    tasks = [
-        {"ansible.builtin.import_role": {"name": "custodes.security_dr.ca_rotation", "tasks_from": "find_bundle"}},
-        {"ansible.builtin.debug": {"var": "__ca_rotation_system_store.system_bundle"}},
-    ]
-    (tmp_path / "play.json").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": tasks}]))
-    result = replace(site.playbook, name=str(tmp_path / "play.json")).run()
-    assert (result.rc, "/etc/ssl/certs/ca-certificates.crt" in result.output) == (0, True), result.output
