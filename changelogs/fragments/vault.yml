@@ -53,3 +53,6 @@ bugfixes:
   - >-
     Vault: ``recover_vault_secrets`` adds its result and its next steps to ``comparison.html``, prints ``bao`` commands for OpenBao, and names
     ``vault_secrets_confirm_grants`` if it has skipped an object. The same next step for many objects is one step.
+  - >-
+    Vault: In a kit, a controller that has only the other product's program, such as ``vault`` for an OpenBao cluster, uses the sandbox of a host. The proof,
+    the drill and the recovery of secrets failed there.

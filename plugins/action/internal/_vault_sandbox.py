@@ -12,6 +12,7 @@ from typing import Any
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.programs import find_installed
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_bool
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.agent.environment import Python
@@ -39,6 +40,8 @@ SPEC: dict[str, dict[str, Any]] = {
     "step": {"type": "str", "required": True, "choices": ["check", "survey", "choose", "equip"]},
 }
 _CONTROLLER, _SURVEY = "__vault_sandbox_controller", "__vault_sandbox_survey"
+_PROGRAMS = {"vault": "vault", "openbao": "bao"}
+"""The server's program by vault_product."""
 _CRYPTOGRAPHY = ("cryptography==", "cffi==", "pycparser==", "typing-extensions==")
 
 
@@ -65,16 +68,24 @@ class ActionModule(Action):
         lender = Lender.find(self._variables) if has_choice else None
         if lender and (reason := lender.loan.find_obstacle(NodeOptions(), os.environ)):
             obstacle = escape_line(f"it {reason}")
-        if not obstacle and self._variables["groups"].get("vault") and not self._has_program():
-            obstacle = "neither vault nor bao is on its PATH"
+        nodes = to_plain(self._variables["groups"].get("vault"))
+        if not obstacle and nodes and not self._is_program_named():
+            obstacle = self._describe_missing_program(nodes[0])
         return {"obstacle": obstacle}
 
-    def _has_program(self) -> bool:
+    def _is_program_named(self) -> bool:
         names = ("vault_binary", "vault_escrow_binary", "vault_secrets_node", *pod_selection.VARIABLES)
         sources = read_set(self._variables["hostvars"]["localhost"], names)
         node = sources.pop("vault_secrets_node", {})
-        is_named = "vault_binary" in node or any(sources.values())
-        return is_named or any(map(shutil.which, ("vault", "bao")))
+        return "vault_binary" in node or any(sources.values())
+
+    def _describe_missing_program(self, node: str) -> str:
+        """Return "" if the controller has the node's program. The other product's command cannot restore its data."""
+        if not any(map(shutil.which, _PROGRAMS.values())):
+            return "neither vault nor bao is on its PATH"
+        product = read_set(self._variables["hostvars"][node], ["vault_product"]).get("vault_product", "")
+        program = _PROGRAMS.get(str(product).lower())
+        return f"{program} is not on its PATH" if program and not find_installed(program) else ""
 
     def _survey(self) -> Result:
         channel = self._open_channel()
