@@ -24,7 +24,7 @@ from lab.writer import MOUNT
 
 from .agent_host import CLOCK_STEP
 from .bucket import Bucket
-from .ledger import Ledger, Marker
+from .ledger import Kind, Ledger, Marker
 
 VERSIONS = {"openbao": (binaries.OPENBAO, binaries.OPENBAO_2_7), "vault": (binaries.VAULT, binaries.VAULT_2_0)}
 
@@ -39,7 +39,7 @@ class Estate:
         self.name = secrets.token_hex(4)
         self.ledger, self.numbers = Ledger(), itertools.count()
         self.moments, self.buckets = [], []
-        self.is_upgraded = self.is_agent_stopped = self.has_failed_proof = self.has_stepped_clock = False
+        self.is_upgraded = self.is_agent_stopped = self.has_failed_proof = False
         self.absent_since = math.inf
         self.seal = self._create_seal() if seal_type == "transit" else {}
         self.cluster = self.create_cluster("prod")
@@ -150,6 +150,13 @@ class Estate:
                 wait_for("the log is archived", lambda: now <= agent.read_metric("complete_until") < now + 999, timeout)
                 return True
         return False
+
+    def is_chain_ahead(self):
+        """Return whether the newest chain has a segment from a stepped clock."""
+        segments = [one for one in self.survey() if one.kind is Kind.SEGMENT and not one.is_damaged]
+        newest = max((one.chain for one in segments), default="")
+        milliseconds = [int(one.name.partition("-")[0]) for one in segments if one.chain == newest]
+        return max(milliseconds, default=0) / 1000 > time.time() + CLOCK_STEP / 2
 
     def mark(self, label):
         """Write a marker, and return a time that is after it and before the next one."""

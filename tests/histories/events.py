@@ -186,7 +186,6 @@ def step_clock(estate):
     """Simulated: the agent's wall clock is a day ahead."""
     file = estate.agent.directory / "clock-ahead"
     file.touch()
-    estate.has_stepped_clock = True
     estate.ledger.is_suspect = True
     return file.unlink
 

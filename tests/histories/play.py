@@ -6,7 +6,7 @@
 import os
 import time
 import traceback
-from contextlib import ExitStack, nullcontext, suppress
+from contextlib import ExitStack, suppress
 
 from lab import Lab
 from lab.processes import LabError, Server, wait_for
@@ -101,16 +101,27 @@ def _judge_metric(estate):
         trials.require(judge())
 
 
+def _wait_for_chain_with_true_time(estate):
+    """After a step of the clock, the agent replaces its chain with a delay. The new chain needs its own proof."""
+
+    def is_replaced():
+        if not estate.is_chain_ahead():
+            return True
+        # The request ends the agent's pause before a new chain. The proof fails if the old chain ends meanwhile.
+        with suppress(LabError):
+            estate.agent.run("raft-log", "--prove")
+        return False
+
+    wait_for("the agent replaces the chain that is dated ahead", is_replaced, 180)
+
+
 def _survive(estate):
     """The operator removes the snapshots of other clusters, and accepts a new backup. Then nothing may be lost."""
     estate.bucket.delete("prod/staging", "prod/kms")
     estate.mark("calm")
     estate.run_backup(estate.agent, "--accept-flagged")
     if estate.has_log:
-        # After a step of the clock, a new chain begins with a delay. It fails a running proof, and needs its own.
-        with suppress(LabError) if estate.has_stepped_clock else nullcontext():
-            estate.agent.run("raft-log", "--prove")
-        estate.wait_archived(estate.agent, 60)
+        _wait_for_chain_with_true_time(estate)
         estate.agent.run("raft-log", "--prove")
         estate.mark("last")
         if not estate.wait_archived(estate.agent, 60):
