@@ -100,7 +100,9 @@ def test_braces_stay_text_from_the_assessment_to_the_recovery(tmp_path):
         assert not operator.kit.exists()
         check(operator.run("protect_vault", "-e", "@password.yml"))
         operator.back_up(cluster_name=f"manifest{BRACES}")
-        check(operator.run_in_kit("prove_vault", vault_secrets_node={"vault_binary": str(cluster.server.path)}))
+        # The default directory holds one node at a time, and other layers run beside this one.
+        node = {"vault_binary": str(cluster.server.path), "work_directory": str(lab.directory / "restored")}
+        check(operator.run_in_kit("prove_vault", vault_secrets_node=node))
 
         cluster.wipe_and_start()
         holder = {"id": "00000000", "host": f"host{BRACES}", "user": "other", "directory": "/", "since": "2026-01-01"}
