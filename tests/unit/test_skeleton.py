@@ -11,6 +11,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from functools import cache
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -253,6 +254,18 @@ def test_execution_environment_provides_all_plugin_imports() -> None:
 
 def test_ansible_test_ignores_nothing() -> None:
     assert not list((ROOT / "tests" / "sanity").glob("ignore*"))
+
+
+def test_each_new_process_is_marked_for_the_sanity_tests_of_ansible_core_2_21() -> None:
+    """Only `make matrix` runs those sanity tests."""
+    unmarked = []
+    for path in MODULE_UTILS:
+        lines = path.read_text(encoding="utf-8").splitlines()
+        for previous, line in pairwise(lines):
+            starts_process = re.search(r"\bsubprocess\.(Popen|run|call|check_call|check_output)\(", line)
+            if starts_process and "ansible-bad-function" not in previous + line:
+                unmarked.append(f"{path.relative_to(ROOT)}: {line.strip()}")
+    assert unmarked == []
 
 
 def test_files_have_a_license_header() -> None:

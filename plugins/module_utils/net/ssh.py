@@ -130,6 +130,7 @@ class Ssh:
 def _start(command: Sequence[str], stdin: int, stdout: int) -> subprocess.Popen[str]:
     """Start ssh without a terminal, so that a jump host cannot ask a question."""
     try:
+        # pylint: disable-next=ansible-bad-function
         return subprocess.Popen(
             command, stdin=stdin, stdout=stdout, stderr=subprocess.PIPE, errors="replace", start_new_session=True
         )

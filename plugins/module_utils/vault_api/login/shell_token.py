@@ -57,6 +57,7 @@ def _run_helper(helper: str, config: str, variables: tuple[tuple[str, str], ...]
     # The commands also use a shell, so a script needs no #! line.
     command = ["/bin/sh", "-c", 'exec "$0" get', helper]
     try:
+        # pylint: disable-next=ansible-bad-function
         result = subprocess.run(
             command, env=dict(variables), input=b"", capture_output=True, timeout=HELPER_SECONDS, check=False
         )
