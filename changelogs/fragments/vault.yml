@@ -56,3 +56,6 @@ bugfixes:
   - >-
     Vault: In a kit, a controller that has only the other product's program, such as ``vault`` for an OpenBao cluster, uses the sandbox of a host. The proof,
     the drill and the recovery of secrets failed there.
+  - >-
+    Vault: A backup in the same second as the previous one waits for the next second. It was dated ahead instead, so a recovery promised writes that the
+    snapshot lacked.

@@ -283,9 +283,9 @@ class _Run:
             if check:
                 self._set_result(None)
                 return
-            self.download_start = self.monotonic() if self.settings.rpo else 0.0
             # A slow store or login can delay the request, and the snapshot has the writes until then.
-            requested_at = self.now()
+            requested_at = take.wait_for_unused_second(self.uploads, self.now())
+            self.download_start = self.monotonic() if self.settings.rpo else 0.0
             with explaining_denials(client):
                 snapshot = take.store_snapshot(
                     source,

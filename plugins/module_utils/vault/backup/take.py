@@ -19,6 +19,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from functools import partial
+from time import sleep
 from typing import Any
 
 from ...base.errors import FileError, ManifestError, RefusedError, SnapshotError, StoreError
@@ -405,6 +406,22 @@ def scan_destinations(uploads: Sequence[Upload], now: datetime, clean: bool = Tr
         scan.result()
 
 
+def wait_for_unused_second(uploads: Sequence[Upload], now: datetime) -> datetime:
+    """Return the time for a new snapshot, which makes its name unique. This waits for up to five seconds.
+
+    A recovery promises all writes until that time, so the snapshot must not be requested earlier.
+    """
+    used_times = {entry.taken_at for upload in uploads for entry in upload.entries}
+    taken_at = now.astimezone(timezone.utc).replace(microsecond=0)
+    # Files in one destination must not move the snapshot to another day in the other destinations.
+    limit = taken_at + timedelta(seconds=5)
+    while taken_at < limit and taken_at in used_times:
+        taken_at += timedelta(seconds=1)
+    if taken_at > now:
+        sleep((taken_at - now).total_seconds())
+    return taken_at
+
+
 @dataclass(frozen=True)
 class VerifiedSnapshot:
     """A snapshot that was verified during the download. Each Upload holds the result for one destination."""
@@ -429,7 +446,7 @@ def store_snapshot(
     """Store a snapshot in every destination that has not failed yet.
 
     Args:
-        taken_at: time of the snapshot, UTC. It is advanced by up to five seconds, so that the name is unique.
+        taken_at: time of the snapshot, from `wait_for_unused_second`.
         first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
         describe: function that returns the manifest for the name, the metadata and the time of the snapshot.
         read_back: see `verify_copy`.
@@ -443,15 +460,9 @@ def store_snapshot(
     running = [upload for upload in uploads if upload.problem is None]
     if not running:
         raise StoreError(f"Cannot take a snapshot: all destinations have failed. {format_problems(uploads)}")
-    used_names = {entry.name for upload in uploads for entry in upload.entries}
-    taken_at = taken_at.astimezone(timezone.utc).replace(microsecond=0)
-    # Files in one destination must not move the snapshot to another day in the other destinations.
-    limit = taken_at + timedelta(seconds=5)
     try:
         with source.download(first_byte_timeout) as download:
             answered_at = math.ceil(time.time() * 1000) / 1000
-            while taken_at < limit and file_name(source.origin, taken_at) in used_names:
-                taken_at += timedelta(seconds=1)
             name = file_name(source.origin, taken_at)
             for upload in running:
                 upload.start(name, read_back)

@@ -9,13 +9,14 @@ import fcntl
 import json
 import os
 import threading
-from datetime import timedelta
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import server_files, settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import server_files, settings, take
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import Source
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import Report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import (
     list_store,
@@ -56,6 +57,7 @@ def world(vault: FakeVault, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     serve(vault)
     world = World(vault, tmp_path)
     monkeypatch.setattr(settings, "open_store", world.open_store)
+    monkeypatch.setattr(take, "sleep", world.sleep)
     return world
 
 
@@ -675,6 +677,21 @@ def test_unexpected_exception_of_an_optional_store_is_a_warning(world: World) ->
     report = world.run(destinations=destinations)
     assert report.ok
     assert any("KeyError" in warning for warning in report.warnings)
+
+
+def test_a_snapshot_is_not_dated_later_than_its_request(world, monkeypatch):
+    """Its name needs the next second. A recovery promises all writes until the time of the snapshot."""
+    world.store("a").add(NOW)
+    world.now = NOW + timedelta(seconds=0.25)
+    requested_at, download = [], Source.download
+
+    def record_request(source, timeout):
+        requested_at.append(world.now)
+        return download(source, timeout)
+
+    monkeypatch.setattr(Source, "download", record_request)
+    taken_at = datetime.fromisoformat(world.run().snapshot["taken_at"])
+    assert [taken_at] == requested_at == [NOW + timedelta(seconds=1)]
 
 
 def test_files_in_an_optional_store_do_not_change_the_date(world: World) -> None:

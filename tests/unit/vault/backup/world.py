@@ -153,6 +153,9 @@ class World:
         """Replace stores.open_store."""
         return self.store(options["path"])
 
+    def sleep(self, seconds: float) -> None:
+        self.now += timedelta(seconds=seconds)
+
     def store(self, label: str) -> MemoryStore:
         return self.stores.setdefault(label, MemoryStore(label))
 
