@@ -354,114 +354,110 @@ releases:
         - vault_snapshot - the backup exports the deadlines of Vault's PKI issuers
           and CRLs, for the alerts ``VaultPkiIssuerExpiring``, ``VaultPkiCrlExpiring``
           and ``VaultPkiNotSeen``.
-      release_summary: |
-        Four playbooks now cover an existing cluster: assess it, protect it, prove the backup, and recover it from a
-        kit. A second site can take over when the first one is lost.
-
-        Your playbooks, variables and stored data keep working. The upgrade steps below list the changes that need an
-        action.
-
-        **Upgrade steps for backups**
-
-        - If your inventory has a group ``vault_site_b``, rename it, unless it is the second site.
-        - If you use auto-unseal, and the group ``vault_restore_test`` has no host, ``protect_vault`` schedules the
-          restore test on the nodes. To prevent this, set ``vault_protect_test_on_nodes: false``.
-        - If you have an escrow snapshot, enter the recovery key shares when ``protect_vault`` asks. Only a new escrow
-          snapshot lets the backup notice a change of the root key.
-        - If the key shares of an escrow snapshot were ever compromised, replace the root key, because that snapshot
-          opens all later ones. ``docs/guides/backups.md#if-key-shares-are-compromised`` has the steps.
-        - If your kit has no ``group_vars/all/cluster.yml``, the update moves the variables that are not secret from
-          ``kit.yml`` to that file, and 1.0.0 can no longer update the kit. In your commands, replace ``-e @group_vars/all/kit.yml`` with ``-i inventory.yml``.
-        - If your store is in S3, attach the IAM policy that ``protect_vault`` prints. A recovery needs
-          ``s3:ListBucketVersions`` and ``s3:GetObjectVersion`` to read a deleted snapshot.
-        - If several clusters share a prefix, give each its own, because a recovery refuses to choose ``latest`` among
-          them.
-        - If a store has snapshots of other programs or clusters, or without a manifest, delete them yourself. The
-          retention no longer does.
-        - If you use the role ``vault_snapshot`` with a policy of your own, add the reads for the PKI mounts, or
-          ``VaultPkiNotSeen`` fires. ``protect_vault`` and the role update their own policy.
-        - If you set ``vault_store``, and use the role ``vault_snapshot`` with its default directory, on a new host,
-          the role now writes to ``vault_store``. To prevent this, set ``vault_snapshot_destinations``.
-        - If the cluster has a mount whose plugin is missing, ``deploy_vault`` fails after a restart. Disable the
-          mount, or set ``vault_server_accept_dead_mounts: true``. A restore test also fails if it runs another
-          version that lacks the plugin.
-
-        **Upgrade steps for recoveries**
-
-        - If your server has no systemd unit ``vault`` or ``openbao``, set ``vault_recovery_stop_command`` and
-          ``vault_recovery_start_command``. Otherwise, ``recover_vault`` cannot restore on one node, and restores on
-          all.
-        - If you set ``vault_recovery_target_token``, add ``update`` on ``sys/storage/raft/snapshot``. Otherwise, the
-          playbook forces the restore, and warns.
-        - If OpenBao has permanent non-voters, give the login of a quorum recovery ``update`` on
-          ``sys/storage/raft/promote``.
-        - If your snapshots have leases, but no manifest, read "Leases have expired" in
-          ``docs/runbooks/disasters/vault-restore-problems.md`` now. A recovery only warns if it cannot tell that a
-          lease has expired.
-        - If the address of a node is a load balancer, set ``vault_api_addr`` to the node itself. A recovery stops if
-          an address reaches several nodes.
-        - If you set ``vault_store``, and have a second site of Vault, a failover prefers a newer snapshot in that
-          store to an outdated staged one. For an unattended failover from an encrypted store, set
-          ``vault_recovery_age_identity``.
-        - If a recovery is unfinished, it resumes after the upgrade. Finish it before you downgrade, because its
-          ``journal.json`` then has format 2.
-        - If your playbook imports task files of the role ``vault_recovery``, import
-          ``custodes.security_dr.recover_vault`` instead, and read ``vault_recovery_result``. The task files are not
-          public, and have changed.
-        - If you have percent-encoded a Vault path, or appended a query, write the plain name.
-        - If the path prefix of a reverse proxy ends in ``/ui`` or ``/v1``, choose another prefix, because the
-          collection removes that ending from an address.
-
-        **Upgrade steps for alerts and logs**
-
-        - If ``host_detection_delivery`` has no ``when``, critical findings are now sent even while the log store is
-          ready. To hold them, set ``when: degraded``.
-        - If you redefine ``__subject`` for Slack, Opsgenie or Jira Service Management, redefine the receiver's own
-          template instead, such as ``slack.default.title``.
-        - If a Prometheus server has the alert ``HostDetectionBlindSpots``, it keeps that name, but a new server or
-          Kubernetes manifest gets ``HostDetectionBlind``. Both servers of a pair need the same name, so set
-          ``monitoring_rules_overrides: {HostDetectionBlindSpots: {}}``. Routes in ``alertmanager_routes_config``
-          match both names.
-        - If ``exclude`` of a Fluent Bit input is a list, a file name or a directory, it excluded nothing. Check your
-          backends for the lines of those files.
-        - If your queries read a key ``hostname`` that a log line itself contains, read ``untrusted_hostname``.
-          ``hostname`` now always names the sender.
-        - If a systemd drop-in starts Fluent Bit with another configuration, remove it, or the role fails.
-        - If you mirror Fluent Bit's packages for AlmaLinux, CentOS or Amazon Linux, add the directory of that
-          distribution to the mirror.
-
-        **Further upgrade steps from 0.1.0**
-
-        - A host of that version has the timer ``degraded-detection.timer`` or ``vault-snapshot.timer``. The other
-          steps of this release apply, too.
-        - The systemd units ``degraded-detection``, ``vault-snapshot`` and ``dr-drill-rehearsal`` are replaced by
-          ``custodes-detection``, ``custodes-snapshot`` and ``custodes-drill-rehearsal``. Change your own scripts and
-          ``dr_drill_host_detection_command`` if they name a unit.
-        - The first scan of host detection adopts the accounts and files that the old baseline lacks, and reports
-          ``baseline.incomplete``.
-        - A host with Fluent Bit keeps ``/var/log/fluent-bit-buffer`` and queues of 5 GB, unless you set other values.
-          That needs about 17 GB of disk. With less, the role changes nothing until you set
-          ``fluent_bit_queue_max_bytes``. A ConfigMap keeps its values if the earlier manifest is still at its path.
-        - A list in ``vault_snapshot_requirements`` is installed without hash checks. If you use
-          ``vault_snapshot_wheels`` with the default lock file, download the wheels again.
-        - Drill records stay unchanged, and the next drill continues their chain. New records have the keys ``parts``,
-          ``started_at`` and ``finished_at``, so a script that reads the files must accept both layouts of
-          ``docs/reference/schemas/drill-record.schema.json``.
-        - If a drill was killed after its Vault restore, the next drill cannot identify the restored copy. It fails
-          the Vault part, and names the data to delete.
-        - An interrupted recovery resumes. Its restore has no marker, so the record says that it was not fully
-          checked.
-        - ``aside-TIME`` directories on a node are backups of Raft data, like ``custodes-backup-TIME``.
-        - The ``rule`` of a new finding is ``heartbeat.missing`` instead of ``heartbeat.silent``, ``state.damaged``
-          instead of ``memory.damaged``, ``state.full`` instead of ``memory.full``, and ``scan.blind_spot`` instead of
-          ``scan.blind``. Change the filters and silences that match these values.
-        - The label ``part`` of the alert ``DrillOverdue`` is ``monitoring`` instead of ``watchers``. The label
-          ``name`` of Fluent Bit's metrics for the local file is ``local`` instead of ``buffer``. Change the filters
-          and silences that match these values.
-        - If a store is unreachable, ``vault_snapshot_fetch`` returns ``unreachable_stores`` instead of
-          ``unreachable``, which made Ansible end the play.
-        - The roles refuse some unsafe settings that 0.1.0 accepted, in Alertmanager's configuration, alert labels and
-          trust bundles. Each refusal changes nothing, and names the remedy.
+      release_summary: "Four playbooks now cover an existing cluster: assess it, protect\
+        \ it, prove the backup, and recover it from a\nkit. A second site can take\
+        \ over when the first one is lost.\n\nYour playbooks, variables and stored\
+        \ data keep working. The upgrade steps below list the changes that need an\n\
+        action.\n\n**Upgrade steps for backups**\n\n- If your inventory has a group\
+        \ ``vault_site_b``, rename it, unless it is the second site.\n- If you use\
+        \ auto-unseal, and the group ``vault_restore_test`` has no host, ``protect_vault``\
+        \ schedules the\n  restore test on the nodes. To prevent this, set ``vault_protect_test_on_nodes:\
+        \ false``.\n- If you have an escrow snapshot, enter the recovery key shares\
+        \ when ``protect_vault`` asks. Only a new escrow\n  snapshot lets the backup\
+        \ notice a change of the root key.\n- If the key shares of an escrow snapshot\
+        \ were ever compromised, replace the root key, because that snapshot\n  opens\
+        \ all later ones. ``docs/guides/backups.md#if-key-shares-are-compromised``\
+        \ has the steps.\n- If your kit has no ``group_vars/all/cluster.yml``, the\
+        \ update moves the variables that are not secret from\n  ``kit.yml`` to that\
+        \ file, and 1.0.0 can no longer update the kit. In your commands, replace\
+        \ ``-e @group_vars/all/kit.yml`` with ``-i inventory.yml``.\n- If your store\
+        \ is in S3, attach the IAM policy that ``protect_vault`` prints. A recovery\
+        \ needs\n  ``s3:ListBucketVersions`` and ``s3:GetObjectVersion`` to read a\
+        \ deleted snapshot.\n- If several clusters share a prefix, give each its own,\
+        \ because a recovery refuses to choose ``latest`` among\n  them.\n- If a store\
+        \ has snapshots of other programs or clusters, or without a manifest, delete\
+        \ them yourself. The\n  retention no longer does.\n- If you use the role ``vault_snapshot``\
+        \ with a policy of your own, add the reads for the PKI mounts, or\n  ``VaultPkiNotSeen``\
+        \ fires. ``protect_vault`` and the role update their own policy.\n- If you\
+        \ set ``vault_store``, and use the role ``vault_snapshot`` with its default\
+        \ directory, on a new host,\n  the role now writes to ``vault_store``. To\
+        \ prevent this, set ``vault_snapshot_destinations``.\n- If the cluster has\
+        \ a mount whose plugin is missing, ``deploy_vault`` fails after a restart.\
+        \ Disable the\n  mount, or set ``vault_server_accept_dead_mounts: true``.\
+        \ A restore test also fails if it runs another\n  version that lacks the plugin.\n\
+        \n**Upgrade steps for recoveries**\n\n- If your server has no systemd unit\
+        \ ``vault`` or ``openbao``, set ``vault_recovery_stop_command`` and\n  ``vault_recovery_start_command``.\
+        \ Otherwise, ``recover_vault`` cannot restore on one node, and restores on\n\
+        \  all.\n- If you set ``vault_recovery_target_token``, add ``update`` on ``sys/storage/raft/snapshot``.\
+        \ Otherwise, the\n  playbook forces the restore, and warns.\n- If OpenBao\
+        \ has permanent non-voters, give the login of a quorum recovery ``update``\
+        \ on\n  ``sys/storage/raft/promote``.\n- If your snapshots have leases, but\
+        \ no manifest, read \"Leases have expired\" in\n  ``docs/runbooks/disasters/vault-restore-problems.md``\
+        \ now. A recovery only warns if it cannot tell that a\n  lease has expired.\n\
+        - If the address of a node is a load balancer, set ``vault_api_addr`` to the\
+        \ node itself. A recovery stops if\n  an address reaches several nodes.\n\
+        - If you set ``vault_store``, and have a second site of Vault, a failover\
+        \ prefers a newer snapshot in that\n  store to an outdated staged one. For\
+        \ an unattended failover from an encrypted store, set\n  ``vault_recovery_age_identity``.\n\
+        - If a recovery is unfinished, it resumes after the upgrade. Finish it before\
+        \ you downgrade, because its\n  ``journal.json`` then has format 2.\n- If\
+        \ your playbook imports task files of the role ``vault_recovery``, import\n\
+        \  ``custodes.security_dr.recover_vault`` instead, and read ``vault_recovery_result``.\
+        \ The task files are not\n  public, and have changed.\n- If you have percent-encoded\
+        \ a Vault path, or appended a query, write the plain name.\n- If the path\
+        \ prefix of a reverse proxy ends in ``/ui`` or ``/v1``, choose another prefix,\
+        \ because the\n  collection removes that ending from an address.\n\n**Upgrade\
+        \ steps for alerts and logs**\n\n- If ``host_detection_delivery`` has no ``when``,\
+        \ critical findings are now sent even while the log store is\n  ready. To\
+        \ hold them, set ``when: degraded``.\n- If you redefine ``__subject`` for\
+        \ Slack, Opsgenie or Jira Service Management, redefine the receiver's own\n\
+        \  template instead, such as ``slack.default.title``.\n- If a Prometheus server\
+        \ has the alert ``HostDetectionBlindSpots``, it keeps that name, but a new\
+        \ server or\n  Kubernetes manifest gets ``HostDetectionBlind``. Both servers\
+        \ of a pair need the same name, so set\n  ``monitoring_rules_overrides: {HostDetectionBlindSpots:\
+        \ {}}``. Routes in ``alertmanager_routes_config``\n  match both names.\n-\
+        \ If ``exclude`` of a Fluent Bit input is a list, a file name or a directory,\
+        \ it excluded nothing. Check your\n  backends for the lines of those files.\n\
+        - If your queries read a key ``hostname`` that a log line itself contains,\
+        \ read ``untrusted_hostname``.\n  ``hostname`` now always names the sender.\n\
+        - If a systemd drop-in starts Fluent Bit with another configuration, remove\
+        \ it, or the role fails.\n- If you mirror Fluent Bit's packages for AlmaLinux,\
+        \ CentOS or Amazon Linux, add the directory of that\n  distribution to the\
+        \ mirror.\n\n**Further upgrade steps from 0.1.0**\n\n- A host of that version\
+        \ has the timer ``degraded-detection.timer`` or ``vault-snapshot.timer``.\
+        \ The other\n  steps of this release apply, too.\n- The systemd units ``degraded-detection``,\
+        \ ``vault-snapshot`` and ``dr-drill-rehearsal`` are replaced by\n  ``custodes-detection``,\
+        \ ``custodes-snapshot`` and ``custodes-drill-rehearsal``. Change your own\
+        \ scripts and\n  ``dr_drill_host_detection_command`` if they name a unit.\n\
+        - The first scan of host detection adopts the accounts and files that the\
+        \ old baseline lacks, and reports\n  ``baseline.incomplete``.\n- A host with\
+        \ Fluent Bit keeps ``/var/log/fluent-bit-buffer`` and queues of 5 GB, unless\
+        \ you set other values.\n  That needs about 17 GB of disk. With less, the\
+        \ role changes nothing until you set\n  ``fluent_bit_queue_max_bytes``. A\
+        \ ConfigMap keeps its values if the earlier manifest is still at its path.\n\
+        - A list in ``vault_snapshot_requirements`` is installed without hash checks.\
+        \ If you use\n  ``vault_snapshot_wheels`` with the default lock file, download\
+        \ the wheels again.\n- Drill records stay unchanged, and the next drill continues\
+        \ their chain. New records have the keys ``parts``,\n  ``started_at`` and\
+        \ ``finished_at``, so a script that reads the files must accept both layouts\
+        \ of\n  ``docs/reference/schemas/drill-record.schema.json``.\n- If a drill\
+        \ was killed after its Vault restore, the next drill cannot identify the restored\
+        \ copy. It fails\n  the Vault part, and names the data to delete.\n- An interrupted\
+        \ recovery resumes. Its restore has no marker, so the record says that it\
+        \ was not fully\n  checked.\n- ``aside-TIME`` directories on a node are backups\
+        \ of Raft data, like ``custodes-backup-TIME``.\n- The ``rule`` of a new finding\
+        \ is ``heartbeat.missing`` instead of ``heartbeat.silent``, ``state.damaged``\n\
+        \  instead of ``memory.damaged``, ``state.full`` instead of ``memory.full``,\
+        \ and ``scan.blind_spot`` instead of\n  ``scan.blind``. Change the filters\
+        \ and silences that match these values.\n- The label ``part`` of the alert\
+        \ ``DrillOverdue`` is ``monitoring`` instead of ``watchers``. The label\n\
+        \  ``name`` of Fluent Bit's metrics for the local file is ``local`` instead\
+        \ of ``buffer``. Change the filters\n  and silences that match these values.\n\
+        - If a store is unreachable, ``vault_snapshot_fetch`` returns ``unreachable_stores``\
+        \ instead of\n  ``unreachable``, which made Ansible end the play.\n- The roles\
+        \ refuse some unsafe settings that 0.1.0 accepted, in Alertmanager's configuration,\
+        \ alert labels and\n  trust bundles. Each refusal changes nothing, and names\
+        \ the remedy.\n"
       security_fixes:
         - An escrow snapshot and the recovery key shares of its day open all later
           snapshots, also after a rekey of the recovery keys. If such shares were
@@ -829,36 +825,38 @@ releases:
           runs the official Python image, with the locked libraries from ConfigMaps.
           New variables set a mirror of that image, the pull policy, pull secrets,
           the service account and the resources.
-      release_summary: |
-        A recovery kit now rebuilds a cluster on blank hosts or in an empty namespace, and restarts its backups. With
-        an objective of seconds, a recovery loses only those seconds, and can return to any moment. The playbooks work
-        behind a jump host, with ansible-core 2.16 and under ansible-runner. The first drill is one command.
-
-        **Upgrade steps**
-
-        - Run ``protect_vault`` once, and replace your copies of the kit. Until then, the kit cannot recover onto
-          blank hosts, and lacks ``dr-drill.yml`` and the SSH options of your ``ansible.cfg``.
-        - After you set a ``vault_rpo`` below two minutes, replace your copies of the kit too. An old copy restores
-          only the snapshots, and its search for deleted snapshots can give up in a large ``log/``.
-        - Check that no lifecycle rule archives or expires ``server-files/``, because it holds the saved programs.
-        - If you give ``assess_vault`` an inventory but no store, it reads the agents' settings over SSH.
-        - If your cluster was recovered onto other nodes with another ``cluster_name``, and its store still has the
-          earlier snapshots, run ``custodes snapshot --once --accept-flagged`` as root on the leader. Until then,
-          ``latest`` is refused, because the cluster looks like a copy.
-        - Requests to Vault choose their proxy and token as the command ``vault`` does. ``HTTPS_PROXY`` wins over
-          ``https_proxy``, and does not apply to loopback. In ``NO_PROXY``, ``.example.com`` matches only subdomains.
-          A token helper wins over ``~/.vault-token``.
-        - If the first store has a proxy, a heartbeat URL from the prompt uses it too. To keep the pings direct, set
-          ``vault_snapshot_heartbeat``.
-        - To make the escrow snapshot, ``protect_vault`` must become root without a terminal, which excludes ``su``
-          and ``requiretty``. Otherwise, use ``escrow_vault_snapshot``.
-        - Under ansible-runner, ``protect_vault`` needs a lasting ``vault_kit_directory``, and no playbook asks a
-          question. If your job answers prompts, set ``CUSTODES_PROMPTS=true``.
-        - If you have imported an ``alertmanager.yml``, your alerts take only your routes, and the collection's
-          critical alerts only the role's. Check that each side has all its receivers.
-        - An image of your own for the CronJob needs Python's standard module ``lzma``.
-        - The logs part of a drill holds its fault for 75 seconds.
-        - The backup's heartbeat also reports the restore test.
+      release_summary: "A recovery kit now rebuilds a cluster on blank hosts or in\
+        \ an empty namespace, and restarts its backups. With\nan objective of seconds,\
+        \ a recovery loses only those seconds, and can return to any moment. The playbooks\
+        \ work\nbehind a jump host, with ansible-core 2.16 and under ansible-runner.\
+        \ The first drill is one command.\n\n**Upgrade steps**\n\n- Run ``protect_vault``\
+        \ once, and replace your copies of the kit. Until then, the kit cannot recover\
+        \ onto\n  blank hosts, and lacks ``dr-drill.yml`` and the SSH options of your\
+        \ ``ansible.cfg``.\n- After you set a ``vault_rpo`` below two minutes, replace\
+        \ your copies of the kit too. An old copy restores\n  only the snapshots,\
+        \ and its search for deleted snapshots can give up in a large ``log/``.\n\
+        - Check that no lifecycle rule archives or expires ``server-files/``, because\
+        \ it holds the saved programs.\n- If you give ``assess_vault`` an inventory\
+        \ but no store, it reads the agents' settings over SSH.\n- If your cluster\
+        \ was recovered onto other nodes with another ``cluster_name``, and its store\
+        \ still has the\n  earlier snapshots, run ``custodes snapshot --once --accept-flagged``\
+        \ as root on the leader. Until then,\n  ``latest`` is refused, because the\
+        \ cluster looks like a copy.\n- Requests to Vault choose their proxy and token\
+        \ as the command ``vault`` does. ``HTTPS_PROXY`` wins over\n  ``https_proxy``,\
+        \ and does not apply to loopback. In ``NO_PROXY``, ``.example.com`` matches\
+        \ only subdomains.\n  A token helper wins over ``~/.vault-token``.\n- If the\
+        \ first store has a proxy, a heartbeat URL from the prompt uses it too. To\
+        \ keep the pings direct, set\n  ``vault_snapshot_heartbeat``.\n- To make the\
+        \ escrow snapshot, ``protect_vault`` must become root without a terminal,\
+        \ which excludes ``su``\n  and ``requiretty``. Otherwise, use ``escrow_vault_snapshot``.\n\
+        - Under ansible-runner, ``protect_vault`` needs a lasting ``vault_kit_directory``,\
+        \ and no playbook asks a\n  question. If your job answers prompts, set ``CUSTODES_PROMPTS=true``.\n\
+        - If you have imported an ``alertmanager.yml``, your alerts take only your\
+        \ routes, and the collection's\n  critical alerts only the role's. Check that\
+        \ each side has all its receivers.\n- An image of your own for the CronJob\
+        \ needs Python's standard module ``lzma``.\n- The logs part of a drill holds\
+        \ its fault for 75 seconds.\n- The backup's heartbeat also reports the restore\
+        \ test.\n"
       security_fixes:
         - Key shares no longer reach a host's disk in a module's temporary file while
           ``protect_vault`` makes the escrow snapshot.
@@ -1122,21 +1120,19 @@ releases:
         - vault_snapshot_store_info - warn if a versioned S3 or Google bucket has
           an archived log, but no lifecycle rule for its deleted segments. On S3,
           add ``s3:GetLifecycleConfiguration`` to the policy for this check.
-      release_summary: |
-        Vault, the monitoring and the hosts each have an assessment that changes nothing. The alerts and the logs also
-        install in Kubernetes without an inventory. The kit replaces one lost node, reads a secret while Vault is
-        down, and recovers without a flood of leases.
-
-        **Upgrade steps**
-
-        - Until you run ``protect_vault`` and replace your copies of the kit, the alerts on leases, disks and the
-          restore time cannot fire. An old kit ignores ``vault_secrets_to`` and ``vault_recovery_drop_leases``.
-        - If you use host detection, run ``deploy_host_detection`` first, even before ``protect_vault``. Until then,
-          ``assess_hosts`` shows each host as blind.
-        - An open ``file.modified`` or ``file.unpackaged`` finding is reported once more, because its fingerprint
-          covers the content.
-        - The scan checks the chains of the HTTPS servers in ``host_detection_infrastructure``. If their CA has
-          short-lived intermediates, lower ``days`` there.
+      release_summary: "Vault, the monitoring and the hosts each have an assessment\
+        \ that changes nothing. The alerts and the logs also\ninstall in Kubernetes\
+        \ without an inventory. The kit replaces one lost node, reads a secret while\
+        \ Vault is\ndown, and recovers without a flood of leases.\n\n**Upgrade steps**\n\
+        \n- Until you run ``protect_vault`` and replace your copies of the kit, the\
+        \ alerts on leases, disks and the\n  restore time cannot fire. An old kit\
+        \ ignores ``vault_secrets_to`` and ``vault_recovery_drop_leases``.\n- If you\
+        \ use host detection, run ``deploy_host_detection`` first, even before ``protect_vault``.\
+        \ Until then,\n  ``assess_hosts`` shows each host as blind.\n- An open ``file.modified``\
+        \ or ``file.unpackaged`` finding is reported once more, because its fingerprint\n\
+        \  covers the content.\n- The scan checks the chains of the HTTPS servers\
+        \ in ``host_detection_infrastructure``. If their CA has\n  short-lived intermediates,\
+        \ lower ``days`` there.\n"
       security_fixes:
         - protect_vault - withhold scripts and keys in the plugin directory, and name
           those that an earlier run has uploaded. Change the secrets in them, and
@@ -1414,3 +1410,220 @@ releases:
       - summary.yml
       - variables-and-reports.yml
     release_date: '2027-01-04'
+  1.5.0:
+    changes:
+      bugfixes:
+        - 'Drill: dr_drill - a part fails if the backup timer is stopped, a scanner
+          is blind, no working job renews a certificate, a Prometheus reaches no Alertmanager,
+          or the primary log backend has received the line despite the fault. Such
+          drills passed.'
+        - 'Drill: dr_drill - a part that a real alert keeps from running gets a finding,
+          and its earlier pass no longer counts for the quarter.'
+        - 'Drill: dr_drill - a rehearsal warns if the drill would not start for lack
+          of ``dr_drill_alertmanagers``.'
+        - 'Drill: dr_drill - a relative path, such as an output''s ``ca_file``, is
+          also found beside the inventory, and a wrong one is reported instead of
+          missing variables.'
+        - 'Drill: dr_drill - a rollback is done only when the service answers as it
+          did before, and it also starts the units that stopped with ``systemd_unit``.
+          A failed rollback aborts the drill, and the error reports it first.'
+        - 'Drill: dr_drill - an earlier page in a webhook no longer blocks the monitoring
+          part.'
+        - 'Drill: dr_drill - the rehearsal and the drill refuse a fault that can stop
+          a Vault or OpenBao server with a Shamir seal, or with a seal that they cannot
+          read. Such a fault left the server sealed. Use the fault ``unreachable``
+          instead. A ``kubernetes`` fault on a server with auto-unseal now needs ``pods/exec``.'
+        - 'Drill: dr_drill - the time of the logs part begins with the test line,
+          so a slow controller or host no longer misses the objective.'
+        - 'Drill: drill_report - drills without an environment belong to the only
+          named one, so a quarter has one row. Only the restore tests that the timer
+          has started count as nightly tests, once ``protect_vault`` has updated the
+          agents.'
+        - 'Logs: Searches in a log backend choose their proxy as the Vault modules
+          do. They honor a network in ``no_proxy``, such as ``10.0.0.0/8``, reach
+          loopback directly, and prefer ``HTTPS_PROXY`` to ``https_proxy``.'
+        - 'Logs: deploy_log_pipeline - the marker takes an input that exists, so a
+          pipeline needs no journal input. If no input can take it, the playbook stops
+          before any change, also in check mode.'
+        - 'Logs: fluent_bit - a host no longer ships a file twice after a program
+          renames it to a name that the input also matches, such as ``app.1.log``
+          under ``*.log``.'
+        - 'Logs: fluent_bit - recognize OpenSearch in its compatibility mode. With
+          a retention, the role took it for Elasticsearch and failed.'
+        - 'Logs: prove_log_pipeline, dr_drill - a host fails if the path of a ``files``
+          input is one or two directories too high. It passed without shipping a line.'
+        - 'Monitoring: With Alertmanager''s feature flag ``receiver-name-in-metrics``,
+          ``assess_monitoring`` no longer shows a broken receiver as proven after
+          a reload. With that flag, a reload ends the receipt of a delivery test,
+          and receipts of earlier releases do not count.'
+        - 'Monitoring: ``VaultNoLeader`` no longer fires if Prometheus sees only standby
+          nodes of a healthy cluster, or nodes that were never initialized. ``deploy_monitoring``
+          warns if the new alert cannot fire for a cluster. A probe of a single address
+          fires it only with status 474.'
+        - 'Monitoring: ``assess_monitoring`` follows a step of ``alert_relabel_configs``
+          with an empty ``regex``. It ignored the step, and could report ``paged``
+          for an alert that Prometheus drops.'
+        - 'PKI: assess_vault, vault_snapshot - follow the chain of a PKI issuer through
+          all mounts. A parent that expires earlier now counts even if ``ca_chain``
+          lacks it, and a root that another mount has renewed no longer counts as
+          expired.'
+        - 'PKI: assess_vault, vault_snapshot - report a PKI mount that cannot issue
+          a certificate that a client accepts. A mount that had lost all issuers was
+          silent, and its metrics vanished. So were a revoked intermediate or root,
+          an incomplete chain, a violated constraint, a role whose ``not_after`` has
+          passed, and a CRL that is missing or cannot be rebuilt. Their deadline is
+          now 0, or their CRL is overdue, so the existing alerts fire.'
+        - 'PKI: rotate_root_ca, recover_ca - stop before the new root signs if a server
+          rejects its test certificate. The CA files of the backup agent, Fluent Bit,
+          the canary, the detector and the kit follow the new root. A rotation broke
+          mutual TLS, the backups and the log shipping, and still succeeded.'
+        - 'Vault: A backup in the same second as the previous one waits for the next
+          second. It was dated ahead instead, so a recovery promised writes that the
+          snapshot lacked.'
+        - 'Vault: A time selects the last snapshot before it even if that one is flagged,
+          unless its Raft index has decreased. ``vault_secrets_to`` and ``recover_vault``
+          used an older state.'
+        - 'Vault: After a restore of a snapshot from before a rekey, the result and
+          the record warn that the earlier key shares apply again, also on empty nodes.
+          A failed recovery shows its headline and its next steps on the screen, and
+          its page and record say how to unlock the nodes.'
+        - 'Vault: In a kit, a controller that has only the other product''s program,
+          such as ``vault`` for an OpenBao cluster, uses the sandbox of a host. The
+          proof, the drill and the recovery of secrets failed there.'
+        - 'Vault: The screen, the page and the Markdown file of a recovery show the
+          same verdict, warnings and next steps. The page was green after a restore
+          across a rekey. ``required_actions`` in the record now also says to point
+          the clients to the new nodes and to renew their certificates, and ``next_steps``
+          has each step with its command.'
+        - 'Vault: ``recover_vault_secrets`` adds its result and its next steps to
+          ``comparison.html``, prints ``bao`` commands for OpenBao, and names ``vault_secrets_confirm_grants``
+          if it has skipped an object. The same next step for many objects is one
+          step.'
+        - 'Vault: recover_vault_secrets - a revoked or disabled issuer, a moved mount
+          and an AppRole with another role ID no longer count as ``same``.'
+        - 'Vault: recover_vault_secrets - a role in an auth method that was enabled
+          again returns with the method''s configuration and aliases. No login worked.'
+        - 'Vault: recover_vault_secrets - restore RSA transit keys, and issuers with
+          a ``manual_chain`` or a revoked intermediate. A recreated HMAC key and a
+          soft-deleted key no longer count as ``same``. The time for revocations grows
+          with their number, and not with its square.'
+        - 'Vault: recover_vault_secrets - restore the settings of a PKI mount without
+          ``aia_path``, and the metadata in a KV mount of OpenBao with ``metadata_cas_required``.'
+      major_changes:
+        - 'Drill: dr_drill - a rehearsal with an inventory finds the parts of a drill
+          on the hosts, and writes ``drill.yml`` for your review. A drill of all parts
+          then needs four values. Its default fault, ``unreachable``, blocks one address
+          on the chosen hosts, and stops no server.'
+        - 'Logs: prove_log_pipeline - with ``log_pipeline_since``, say for each host
+          and backend how many lines have arrived, still wait or are missing, and
+          send the missing ones again. With ``log_pipeline_collect``, read the period
+          from all hosts into one file, without a backend.'
+      minor_changes:
+        - 'All jobs: The rollout example has a ``site.yml``, and takes ten commands.'
+        - 'All jobs: ``ansible-doc -l`` lists the modules for the collection''s roles
+          below ``internal``, and marks such filters and roles. Every name keeps working.
+          ``playbooks/README.md`` lists the playbooks by job.'
+        - 'All jobs: ansible-core 2.22 and Python 3.14 and 3.15 are supported. Only
+          secrets are below ``no_log`` options and in the kit''s encrypted file, so
+          that version no longer masks names, addresses and paths. Run ``protect_vault``
+          to get a kit that is readable with it.'
+        - 'Drill: dr_drill - each host, endpoint and Alertmanager has its own verdict,
+          and each part says how many of those that were found it covers. A quarter
+          is complete when all parts that the hosts have were drilled.'
+        - 'Host detection: The scanner can be deployed before the other components.
+          It no longer reports the ports of a server whose unit a playbook of the
+          collection has written, or the collection''s logrotate files. Another program
+          in such a unit is still reported.'
+        - 'Host detection: The scanner knows the packaged ``blackbox_exporter`` on
+          port 9115.'
+        - 'Host detection: host_detection - the new variable ``host_detection_endpoints``
+          takes the listeners that ``rotate_root_ca --check`` has found.'
+        - 'Logs: deploy_log_pipeline - without ``fluent_bit_inputs``, a new installation
+          also ships the alerts of host detection, and on a Vault node the audit log.
+          A pipeline that has only the journal stays as it is. The run warns if the
+          inputs of a Vault node lack the audit log.'
+        - 'Logs: fluent_bit - a host compresses the local copy, so that it outlasts
+          a full queue. With the default queues, it needs no more disk space than
+          before. Pods, hosts without a dead-letter queue, and a ``fluent_bit_local_keep``
+          other than 10 keep plain files.'
+        - 'Logs: fluent_bit - the warning before a takeover names the fields and labels
+          that queries no longer find, and their new names.'
+        - 'Logs: fluent_bit_config - a ``files`` input takes ``content``. With ``vault_audit``,
+          the file may appear later, Fluent Bit catches up after its rotation, and
+          the redaction rule ``key_value`` keeps Vault''s HMACs.'
+        - 'Logs: prove_log_pipeline - a report shows the lines that wait, each input
+          with its files and its newest line, outputs with few retries, and whether
+          Prometheus can read the metrics. A backend that only accepts lines is deployed,
+          and shown as not proven.'
+        - 'Monitoring: deploy_monitoring - install node_exporter and blackbox_exporter
+          for derived targets, and create the canary''s secret and login.'
+        - 'Monitoring: deploy_monitoring, deploy_host_detection - derive the scrape
+          targets and their CA, the Alertmanagers and their peers, the watchdog''s
+          servers and the scanner''s checks from the groups of the inventory, and
+          print them. A set variable wins, and an existing installation stays as it
+          is. A new target pages only after it has worked once, or after a day, so
+          the playbooks can run in any order.'
+        - 'PKI: protect_vault - the backup''s policy can list the serial numbers of
+          each PKI mount, to recognize a mount that has lost its issuers and has no
+          roles. With an older policy, only such a mount is not reported.'
+        - 'PKI: rotate_root_ca, recover_ca - begin with a list of the files, the listeners
+          and the issued certificates that depend on the old root, and print the setting
+          that handles each. With Vault, a rotation needs only the new root''s name
+          and the renewal tasks, and can replace the intermediates. The new variables
+          are ``ca_rotation_files``, ``ca_rotation_restart``, ``ca_rotation_replace_intermediates``,
+          ``ca_rotation_leave_out``, ``ca_rotation_retire_without`` and ``ca_rotation_directories``.
+          ``ANSIBLE_STDOUT_CALLBACK=custodes.security_dr.brief`` prints only the plan,
+          the progress and the result.'
+        - 'Vault: The plan of a recovery says how many key shares to bring, and neither
+          it nor the record has a risk about leases if none is about to expire. The
+          proof, the review of a lost window and the comparison of secrets have the
+          layout of the other results.'
+        - 'Vault: assess_vault, protect_vault - the finding ``audit_log_not_shipped``
+          reports an audit file that stays on a node.'
+        - 'Vault: deploy_vault - logrotate rotates ``vault_server_audit_file`` daily,
+          and deletes the files beyond the newest 90. The role adds nothing if your
+          own configuration of logrotate covers the file, and warns if logrotate is
+          not installed.'
+        - 'Vault: prove_vault, the search for a secret in the backups, and secret_prompt
+          with ``key_threshold`` ask again after a cut or mistyped key share, as a
+          recovery does. The other key holders need not type again.'
+        - 'Vault: recover_vault_secrets - compare and restore the settings and roles
+          of every engine and auth method by the mount''s own description, with the
+          secrets that no read returns. A deleted database mount or auth method comes
+          back, with the passwords of its users and the aliases of its entities. The
+          result names the stored entries that do not return, and each object that
+          cannot return.'
+        - 'Vault: recover_vault_secrets - without a snapshot or a time, find the last
+          state that has a deleted object, and say when it vanished. ``vault_secrets_paths``
+          accepts commas between paths.'
+        - 'Vault: review_lost_window - without ``vault_lost_window_sources``, the
+          review reads the log backends of the Vault nodes. ``protect_vault`` keeps
+          them in the recovery kit, with their logins encrypted. In a source''s ``match``,
+          a field can have a list of patterns.'
+      release_summary: The playbooks now find out what they had to be told. A CA rotation
+        lists what depends on the old root, a rehearsal finds the parts of a drill,
+        the monitoring derives its targets from the inventory, and the log pipeline
+        accounts for the lines of a period. A deleted mount or auth method of Vault
+        comes back working. Read ``docs/reference/upgrading.md`` first, because ``deploy_vault``
+        now rotates the audit file and deletes its oldest copies.
+      security_fixes:
+        - 'Vault: Key shares no longer reach Ansible''s temporary module file, which
+          stays after a kill. Without pipelining, this affected ``recover_vault_secrets``,
+          ``diff_vault_snapshots``, ``escrow_vault_snapshot``, the role ``vault_server``,
+          and your own tasks with the option ``key_shares``. If such a run was killed,
+          delete ``~/.ansible/tmp`` on the controller and on the host that ran the
+          task.'
+        - 'Vault: recover_vault_secrets - an issuer returns with the revocations of
+          all issuers that have its key and subject. If you have restored a renewed
+          or cross-signed CA without its twin, revoked certificates may be valid again.
+          Run the restore again with the same snapshot.'
+    fragments:
+      - all-jobs.yml
+      - drill.yml
+      - host-detection.yml
+      - logs.yml
+      - monitoring.yml
+      - pki.yml
+      - summary.yml
+      - vault.yml
+    release_date: '2027-01-05'
