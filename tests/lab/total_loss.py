@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.con
 
 from . import handmade
 from .binaries import server
-from .debian import install_programs
+from .debian import missing_sandbox
 from .estate import format_seal
 from .hosts import USER, Hosts, wheels
 from .lab import Lab
@@ -396,8 +396,8 @@ def start_world(product, size, *, quick=True, kind=World):
     """Yield a world with an unprotected cluster. Without `quick`, the servers have their default timings."""
     select_server(product)
     with Lab() as lab, Hosts(lab.directory / "hosts", []) as network:
-        # A proof's place depends on the controller's bubblewrap, which other layers install.
-        install_programs({"bwrap": "bubblewrap"}, "Restored nodes")
+        # Put bubblewrap on PATH, whichever layer ran before. If it cannot work here, proofs run on a host.
+        missing_sandbox()
         network.keep_gateway()
         lab.address = network.gateway
         world = kind(lab, network, quick=quick)
