@@ -44,20 +44,59 @@ plugin_routing:
     # Without an action, ansible-core 2.16 looks for one by the text before the first underscore, and warns about the empty name.
     internal._log_sources_info:
       action_plugin: ansible.builtin.normal
-    internal._monitoring_plan:
-      action_plugin: ansible.builtin.normal
-    internal._vault_agent_host:
-      action_plugin: ansible.builtin.normal
     internal._vault_configuration_info:
-      action_plugin: ansible.builtin.normal
-    internal._vault_mounts_info:
-      action_plugin: ansible.builtin.normal
-    internal._vault_server_host:
       action_plugin: ansible.builtin.normal
     internal._vault_standby_votes:
       action_plugin: ansible.builtin.normal
     internal._vault_stored_votes_info:
       action_plugin: ansible.builtin.normal
+    # These report risks, open points or notes, which only an action can pass on.
+    internal._monitoring_plan:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal._vault_agent_host:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal._vault_kit_record:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal._vault_mounts_info:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal._vault_server_host:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.agent_service:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.alertmanager_config:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.alertmanager_delivery_test:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.fluent_bit_config:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.log_index:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.log_marker:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.prometheus_reload:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.trust_store_configmap:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.vault_protection_host_info:
+      action_plugin: custodes.security_dr.internal._reporting
+    alert_receiver_info:
+      action_plugin: custodes.security_dr.internal._reporting
+    ca_issuer:
+      action_plugin: custodes.security_dr.internal._reporting
+    ca_issuer_info:
+      action_plugin: custodes.security_dr.internal._reporting
+    heartbeat_ping:
+      action_plugin: custodes.security_dr.internal._reporting
+    vault_raft_snapshot:
+      action_plugin: custodes.security_dr.internal._reporting
+    vault_raft_snapshot_find:
+      action_plugin: custodes.security_dr.internal._reporting
+    vault_snapshot_backup:
+      action_plugin: custodes.security_dr.internal._reporting
+    vault_snapshot_fetch:
+      action_plugin: custodes.security_dr.internal._reporting
+    vault_snapshot_store_info:
+      action_plugin: custodes.security_dr.internal._reporting
     # These take key shares, which must stay out of the module's file.
     internal.vault_escrow_snapshot:
       action_plugin: custodes.security_dr.internal._piped_options
@@ -125,6 +164,10 @@ plugin_routing:
       redirect: custodes.security_dr.internal._piped_options
     _prompt:
       redirect: custodes.security_dr.internal._prompt
+    _report:
+      redirect: custodes.security_dr.internal._report
+    _reporting:
+      redirect: custodes.security_dr.internal._reporting
     _vault_agent_host:
       redirect: custodes.security_dr.internal._vault_agent_host
     _vault_agent_step:
@@ -346,6 +389,10 @@ plugin_routing:
       redirect: custodes.security_dr.internal._piped_options
     _prompt:
       redirect: custodes.security_dr.internal._prompt
+    _report:
+      redirect: custodes.security_dr.internal._report
+    _reporting:
+      redirect: custodes.security_dr.internal._reporting
     _vault_agent_step:
       redirect: custodes.security_dr.internal._vault_agent_step
     _vault_assessment:

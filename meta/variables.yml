@@ -19,6 +19,7 @@ shared:
   vault_binary: Path of a server program on the controller, for new hosts or for a sandbox on the controller.
   vault_active_site: The active site, `a` or `b`, in place of the hosts' site records.
   vault_kit_url: "In a recovery kit, the address of the cluster. Default: the first of the kit's nodes."
+  custodes_accept_risks: Names of the risks that a run without a terminal accepts. A run that stops at a risk prints the value.
   custodes_docs_url: Address of your copy of this manual, for the links in alerts and in systemd units.
 
 # The collection sets these.

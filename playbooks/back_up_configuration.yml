@@ -141,5 +141,5 @@
           changed_when: false
           when: __configuration_remote.path is defined
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

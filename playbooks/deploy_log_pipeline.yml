@@ -69,5 +69,5 @@
     hostvars['localhost'].__fluent_bit_applied.is_installed | default(false)
     or fluent_bit_state | default('present') != 'absent' and not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('')
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

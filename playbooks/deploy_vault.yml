@@ -81,5 +81,5 @@
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_server
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -30,5 +30,5 @@
   roles:
     - role: custodes.security_dr.vault_restore_test
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -49,5 +49,5 @@
         tasks_from: kubernetes.yml
       when: vault_snapshot_kubernetes_manifest | default('') | length > 0
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -145,5 +145,5 @@
         name: custodes.security_dr.dr_drill
         tasks_from: finish
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -168,5 +168,5 @@
             state: absent
           when: __vault_escrow_directory.path is defined
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

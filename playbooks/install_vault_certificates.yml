@@ -85,5 +85,5 @@
         installed: "INSTALLED. The new certificates are on {{ nodes }}. Nothing renews them, so set up their renewal."
       when: lookup('custodes.security_dr._is_controller')
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

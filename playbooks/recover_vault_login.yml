@@ -84,5 +84,5 @@
           The temporary root token that created this credential is revoked. Run recover_vault again, with -e @{{ __vault_login.path }} as its last option.
       when: not ansible_check_mode
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

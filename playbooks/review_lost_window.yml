@@ -179,5 +179,5 @@
           no_log: true
           when: __vault_lost_window_repair.record is defined
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

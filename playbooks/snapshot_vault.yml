@@ -95,5 +95,5 @@
           - "keys: {{ __vault_snapshot_result.key_counts }}"
       when: not ansible_check_mode or __vault_snapshot_result is not changed
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

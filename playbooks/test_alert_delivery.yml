@@ -116,5 +116,5 @@
           loop_control:
             label: "{{ __alert_delivery_listed[item] | default(inventory_hostname) }}"
 
-- name: Repeat the warnings about the variables
-  ansible.builtin.import_playbook: plays/_repeat_warnings.yml
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -41,7 +41,7 @@ class ActionModule(Action):
         answer = ""
         try:
             if options["key_threshold"]:
-                answer = collect_shares(_ask, prompt, options["key_threshold"])
+                answer = "\n".join(collect_shares(_ask, prompt, options["key_threshold"]))
             elif (typed := _ask(prompt)).strip():
                 answer = typed.strip("\n")
         except AnsiblePromptNoninteractive:

@@ -32,6 +32,9 @@ from .base.playbooks.module_options import empty_items, empty_options, find_yaml
 from .base.renamed import with_earlier_keys
 from .base.text import escape_message, escape_result
 from .net.addresses import normalize_address
+from .report.model import Remark
+from .report.outcome import OPEN_POINTS, REMARKS, Outcome
+from .report.risks import ACCEPT, ACCEPTED_OPTION, Consent
 from .vault_api.login.key_shares import describe_invalid, drop_repeated, find_key_shares
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
@@ -197,6 +200,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             for name in (option, *rules.get("aliases", ()))
         }
         self._refused = ""
+        self._remarks: list[Remark] = []
+        self._accepted_risks: list[str] = []
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
         task_options = self._inspect_task_options()
         self._normalize_options(vault)
@@ -218,6 +223,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     def params(self, options: dict[str, Any]) -> None:
         options = _unwrap(options)
         self._params = options
+        self._accepted_risks = (options or {}).pop(ACCEPTED_OPTION, self._accepted_risks)
         for name in self._normalizers.keys() & (options or {}).keys():
             try:
                 options[name] = self._normalizers[name](options[name], name)
@@ -228,6 +234,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     def _inspect_task_options(self) -> dict[str, Any]:
         """Return the options as the task set them. Mask the private ones, and fail if they have a YAML mistake."""
         options = _unwrap(_TaskOptions().params)
+        options.pop(ACCEPTED_OPTION, None)
         self._is_inspected = True
         # Only `params` has the fallbacks from the environment, and the converted stores.
         private = list(iter_private_values(self.argument_spec, options))
@@ -259,6 +266,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         return describe_options(self.argument_spec, self.params)
 
     def _prepare_result(self, values: Mapping[str, Any]) -> dict[str, Any]:
+        if self._remarks:
+            values = {**values, REMARKS: [remark.to_dict() for remark in self._remarks]}
         result = with_earlier_keys(Redactor(self.params).result(values), self._earlier_keys)
         result["invocation"] = {"module_args": self._describe_options()}
         # Do not escape the secrets that vault_secret_info returns to a task with no_log: they must stay unchanged.
@@ -273,7 +282,10 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             super().log(msg, log_args)
 
     def exit_json(self, **kwargs: Any) -> NoReturn:  # type: ignore[misc]
-        """Exit with a result that has no secrets and no control characters."""
+        """Exit with a result that has no secrets and no control characters. An open point fails the task."""
+        outcome = Outcome(self._remarks)
+        if not outcome.is_success:
+            self.fail_json(**{**kwargs, "msg": outcome.explain(), "error_type": OPEN_POINTS})
         super().exit_json(**self._prepare_result(kwargs))
 
     def fail_json(self, msg: object, **kwargs: Any) -> NoReturn:  # type: ignore[misc]
@@ -285,6 +297,15 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             # Otherwise, Ansible would add the traceback itself, with the secrets in the messages of the exceptions.
             kwargs.setdefault("exception", traceback.format_exc())
         super().fail_json(**self._prepare_result({**kwargs, "msg": escape_message(msg)}))
+
+    def report(self, *remarks: Remark) -> None:
+        """Add open points and notes to the result. meta/runtime.yml must give such a module one of our actions."""
+        self._remarks += remarks
+
+    @property
+    def consent(self) -> Consent:
+        """The risks that the operator has accepted. For another risk, the action asks, and runs the module again."""
+        return Consent(read={ACCEPT: self._accepted_risks}.get)
 
     def warn(self, warning: str, **kwargs: Any) -> None:
         """Report a warning, without control characters and without the secrets that are inside the options."""

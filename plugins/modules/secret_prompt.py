@@ -28,7 +28,7 @@ attributes:
 options:
   key_threshold:
     description:
-      - Number of key shares to ask for. The task prompts again until it has that many, and returns all answers.
+      - Number of key shares to ask for. The task prompts again until it has that many, and returns one in each line.
       - An empty answer ends the prompts. After an invalid share, the task asks for that answer again.
     type: int
     default: 0

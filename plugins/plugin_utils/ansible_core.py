@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 from ansible import template
@@ -18,8 +19,20 @@ from ansible.errors import AnsibleActionFail, AnsibleError
 from ansible.plugins.action import ActionBase
 from ansible.release import __version__
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import COLLECTION
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import load_remark
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import OPEN_POINTS, REMARKS
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import (
+    ACCEPTED_OPTION,
+    RISKS,
+    Consent,
+    load_risk,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 
 OLDEST = "2.16"
+_FIELDS_OF_FAILURE = ("failed", "msg", "error_type", "exception")
 _HAS_TAGS = hasattr(template, "trust_as_template")
 
 
@@ -48,6 +61,61 @@ class Action(ActionBase):  # type: ignore[misc]
         """Return the validation and the options, without the marked strings that libraries such as PyYAML refuse."""
         validation, options = super().validate_argument_spec(*args, **kwargs)
         return validation, options if _HAS_TAGS else to_plain(options)
+
+    def open_consent(self, variables: Mapping[str, Any], host: str = "") -> Consent:
+        """Return the operator's consent to risks: the variables of this task, or else the terminal.
+
+        Args:
+            host: the host that has the risks, in a task that runs for each host.
+        """
+
+        def read(name: str) -> Any:
+            # Before 2.19, a template keeps its type only inside a list.
+            return to_plain(self._templar.template([variables.get(name)]))[0]
+
+        return Consent(
+            read=read,
+            ask=partial(run_state.ask_once, host=host),
+            report=partial(run_state.report, host=host),
+            is_plan=bool(self._task.check_mode),
+        )
+
+    def _execute_module(
+        self,
+        module_name: str | None = None,
+        module_args: dict[str, Any] | None = None,
+        task_vars: dict[str, Any] | None = None,
+        **kwargs: Any,
+    ) -> dict[str, Any]:
+        """Run a module, ask about the risks at which it stops, and keep its remarks for the result of the run."""
+        variables = task_vars or {}
+        host = name_host(variables, self._task.delegate_to)
+        execute = partial(super()._execute_module, module_name, task_vars=task_vars, **kwargs)
+        options = self._task.args if module_args is None else module_args
+        accepted: list[str] = []
+        result: dict[str, Any] = execute(module_args)
+        while result.get("failed") and (risks := list(map(load_risk, to_plain(result.get(RISKS, []))))):
+            if all(risk.name in accepted for risk in risks):
+                break
+            try:
+                self.open_consent(variables, host).require(*risks)
+            except CustodesError as error:
+                return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
+            accepted += [risk.name for risk in risks]
+            result = execute({**options, ACCEPTED_OPTION: accepted})
+        is_concluded_later = run_state.is_in_job() or variables.get("ansible_collection_name") == COLLECTION
+        if result.get("error_type") == OPEN_POINTS:
+            if not is_concluded_later:
+                return result
+            result = {name: value for name, value in result.items() if name not in _FIELDS_OF_FAILURE}
+        run_state.report(*map(load_remark, to_plain(result.get(REMARKS, []))), host=host)
+        return result
+
+
+def name_host(variables: Mapping[str, Any], delegate_to: object = None) -> str:
+    """Return the host that a remark of this task is about, or "" for the controller."""
+    host = str(delegate_to or variables.get("inventory_hostname", ""))
+    return "" if host == "localhost" else host
 
 
 def _parse_version(version: str) -> list[int]:

@@ -25,7 +25,7 @@ _SNAPSHOT = "vault_recovery_snapshot"
 
 
 def iter_conflicts(playbook: str, variables: Variables) -> Iterator[str]:
-    """Yield a warning for each variable of a host that loses against a synonym with another value."""
+    """Yield a message for each variable of a host that loses against a synonym with another value."""
     for value, order in synonyms.list_orders(playbook).items():
         names = _list_defined(order, variables)
         if len(names) < 2:
@@ -39,17 +39,18 @@ def iter_conflicts(playbook: str, variables: Variables) -> Iterator[str]:
                 yield _describe(playbook, value, {winner: found[winner], loser: found[loser]})
 
 
-def iter_unused(playbook: str, controller: Variables, of_hosts: Collection[str]) -> Iterator[str]:
-    """Yield a warning for each choice of the data that has no effect. `of_hosts` has the names of all hosts."""
+def iter_unused(playbook: str, controller: Variables, of_hosts: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield the name and a message for each choice of the data that has no effect. `of_hosts` has all hosts' names."""
     if playbook in ("recover_vault", "assess_vault"):
         for name in ("vault_recovery_store", _OTHER_STORES, _SNAPSHOT, "vault_recovery_rpo"):
             if name in of_hosts and name not in controller:
-                yield f"{name} is set only for some hosts, so {playbook} ignores it. Set it for the group all."
+                yield name, f"{name} is set only for some hosts, so {playbook} ignores it. Set it for the group all."
     has_own_choice = any(f"vault_secrets_{name}" in controller for name in ("snapshot", "since", "to"))
     if playbook == "recover_vault_secrets" and _SNAPSHOT in controller and not has_own_choice:
         with suppress(AnsibleError):
             if read_variable(controller, _SNAPSHOT) not in (None, "", "latest"):
-                yield f"With a live cluster, {playbook} ignores {_SNAPSHOT}. Set vault_secrets_snapshot instead."
+                advice = "Set vault_secrets_snapshot instead."
+                yield _SNAPSHOT, f"With a live cluster, {playbook} ignores {_SNAPSHOT}. {advice}"
 
 
 def explain_unread(playbook: str, store: Identity, variables: Variables) -> str:

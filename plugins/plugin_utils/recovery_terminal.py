@@ -37,7 +37,7 @@ def open_terminal(progress: TaskProgress) -> Terminal:
 def _ask(question: Question) -> str | None:
     text, choices = question["text"], question["choices"]
     if "key_threshold" in question:
-        return collect_shares(partial(ask, is_secret=True), text, question["key_threshold"])
+        return "\n".join(collect_shares(partial(ask, is_secret=True), text, question["key_threshold"]))
     while (answer := ask(text, question["is_secret"])) is not None:
         if not choices:
             return answer.strip()

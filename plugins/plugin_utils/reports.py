@@ -5,35 +5,65 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER, Report
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import REMARKS, Outcome, judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import write_files
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_lines
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import (
+    Line,
+    render_lines,
+    render_remarks,
+)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_state import show_lines
 
 
 def show(report: Report) -> None:
-    """Print a report."""
-    for line in render_lines(report):
-        Display().display(line.text, color=line.color)
+    """Print a report that does not end the job, such as a plan."""
+    show_lines(render_lines(report))
 
 
 def conclude(
-    report: Report, record: Mapping[str, Any], stem: Path, fail_on: str = NEVER, *, check_mode: bool
+    report: Report,
+    record: Mapping[str, Any] | None = None,
+    stem: Path | None = None,
+    fail_on: str = NEVER,
+    *,
+    check_mode: bool = False,
+    render: Callable[[Report], Iterable[Line]] = render_lines,
 ) -> dict[str, Any]:
-    """Write STEM.html and STEM.json, and return the result of the task. Raises FileError."""
-    result: dict[str, Any] = {"changed": False, "files": []}
-    if not check_mode:
-        page_file, record_file = write_files(report, record, Path(controller_path(str(stem))))
+    """End the job: print its report with the remarks of all tasks, and return the result of the task.
+
+    With a `stem`, also write STEM.html and STEM.json. Raises FileError.
+    """
+    report = replace(report, remarks=[*report.remarks, *run_state.end_job()])
+    show_lines(render(report))
+    files = []
+    if stem and not check_mode:
+        fields = {**(record or {}), REMARKS: [remark.to_dict() for remark in dict.fromkeys(report.remarks)]}
+        page_file, record_file = files = write_files(report, fields, Path(controller_path(str(stem))))
         Display().display(f"\nPage: {page_file}\nJSON: {record_file}")
-        result["files"] = [str(page_file), str(record_file)]
-    if failure := report.find_failure(fail_on):
-        result.update(failed=True, msg=failure)
-    return result
+    return {**to_result(judge(report, fail_on)), "files": list(map(str, files))}
+
+
+def conclude_without_report() -> dict[str, Any]:
+    """End a job whose tasks have shown its work: print the remarks, and return the result of the task."""
+    remarks = run_state.end_job()
+    show_lines(render_remarks(remarks))
+    return to_result(Outcome(remarks))
+
+
+def to_result(outcome: Outcome) -> dict[str, Any]:
+    """Return the result of a task that has shown the outcome. It gives ansible-playbook its exit code."""
+    if outcome.is_success:
+        return {"changed": False}
+    return {"changed": False, "failed": True, "msg": outcome.summarize()}
 
 
 def list_inventories(task_vars: Mapping[str, Any]) -> list[str]:

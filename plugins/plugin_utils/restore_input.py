@@ -22,7 +22,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox.node_options import NodeOptions
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import (
     collect_shares,
-    find_key_shares,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 
@@ -66,5 +65,5 @@ def ask_seal_secret(node: NodeOptions) -> NodeOptions:
 
 def ask_key_shares() -> list[str]:
     """Return the shares that their holders type in turn."""
-    question = "Key share 1. Leave it empty after the last share"
-    return find_key_shares(collect_shares(partial(ask, is_secret=True), question))
+    purpose = "The snapshot needs the key shares that were valid when it was taken."
+    return collect_shares(partial(ask, is_secret=True), purpose)

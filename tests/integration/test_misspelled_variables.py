@@ -4,6 +4,7 @@
 """The first task of a playbook, on a terminal and without one, with Ansible's default configuration."""
 
 import json
+import re
 import subprocess
 
 import pytest
@@ -34,20 +35,24 @@ def run_unattended(command, cwd, env):
 
 @pytest.mark.parametrize(("answer", "is_taken"), [("", False), ("yes", True)])
 def test_a_terminal_asks_before_any_change(shell, tmp_path, answer, is_taken):
-    run = type_command(SNAPSHOT, tmp_path, shell, {"continue anyway": answer})
+    run = type_command(SNAPSHOT, tmp_path, shell, {"Type yes": answer})
     assert (run.rc == 0, (tmp_path / "taken.snap").exists()) == (is_taken, is_taken), run.output
-    assert TYPO in run.output.partition("continue anyway")[0]
+    assert TYPO in run.output.partition("Type yes")[0]
 
 
-def test_an_unattended_run_goes_on_and_ends_with_the_warning_without_rendering_a_value(shell, tmp_path):
+def test_an_unattended_run_stops_and_prints_the_setting_without_rendering_a_value(shell, tmp_path):
     value = f"{{{{ lookup('pipe', 'touch {tmp_path}/rendered') }}}}"
     (tmp_path / "hosts.json").write_text(json.dumps({"all": {"hosts": {"a": {}, "b": {"vault_rop": value}}}}))
     run = run_unattended(f"{SNAPSHOT} -i hosts.json", tmp_path, shell)
+    assert run.returncode != 0, run.stdout
+    assert not (tmp_path / "taken.snap").exists()
+
+    setting = re.search(r"-e custodes_accept_risks=[\w:,]+", run.stdout)[0]
+    run = run_unattended(f"{SNAPSHOT} -i hosts.json {setting}", tmp_path, shell)
     assert run.returncode == 0, run.stdout
     assert (tmp_path / "taken.snap").exists()
     assert not (tmp_path / "rendered").exists()
-    _before, first_task, *_others, last_task = run.stdout.split("TASK [")
-    assert all(name in task for name in (TYPO, "vault_rop") for task in (first_task, last_task))
+    assert all(name in run.stdout.split("TASK [")[-1] for name in (TYPO, "vault_rop"))
 
 
 def test_an_assessment_does_not_ask_and_prints_little_besides_its_report(shell, tmp_path):

@@ -11,7 +11,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError, CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.inventory_files import find_problems
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.selection import (
@@ -19,7 +18,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbook
     Selection,
     find_refusal,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.cut_values import check_cut_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.near_misses import describe_near_misses
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
@@ -29,15 +29,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pod
     SHORT,
     parse_pods,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
     Action,
     masks_secrets,
     match_hosts,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.conflicts import iter_conflicts, iter_unused
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
-    START,
     load_registry,
 )
 
@@ -64,14 +63,12 @@ class ActionModule(Action):
         variables = task_vars or {}
         registry = load_registry()
         try:
-            mistakes = check_cut_values(variables, registry.list_read_by(playbook))
+            cut_values = check_cut_values(variables, registry.list_read_by(playbook))
             # In a role's variables, Ansible would bury this error in the text of the template.
             parse_pods(self._templar.template(variables.get(SHORT, "")), SHORT)
         except ConfigError as error:
             return {"failed": True, "msg": f"{error} Nothing was changed."}
         problems = find_problems(map(str, variables["ansible_inventory_sources"]))
-        for problem in problems:
-            Display().warning(problem)
         names_nodes = any(name in variables for name in ("vault_recovery_nodes", LONG, SHORT))
         selection = Selection(
             hosts=set(variables["ansible_play_hosts_all"]),
@@ -82,24 +79,24 @@ class ActionModule(Action):
             inventory_problems=problems,
         )
         of_hosts, of_controller = _collect_names(variables), variables["hostvars"]["localhost"]
-        mistakes += describe_near_misses({*map(str, variables), *of_hosts}, playbook, registry)
-        conflicts = [*iter_conflicts(playbook, of_controller), *iter_unused(playbook, of_controller, of_hosts)]
-        notices = list(map(escape_line, [*mistakes, *conflicts, *_check_kit(playbook, variables)]))
-        for notice in notices:
-            Display().warning(notice)
+        ignored = describe_near_misses({*map(str, variables), *of_hosts}, playbook, registry)
+        ignored.update(iter_unused(playbook, of_controller, of_hosts))
+        risks = [Risk(f"ignored:{name}", message) for name, message in ignored.items()]
+        risks += [Risk("cut_value", message) for message in cut_values]
         if refusal := find_refusal(needs, selection):
+            run_state.report(*(Note(risk.text) for risk in risks))
             return {"failed": True, "msg": refusal}
-        # One playbook can import another.
-        has_asked = bool(variables.get(START, {}).get("has_asked"))
-        would_change = not (registry.playbooks[playbook].only_reads or self._task.check_mode)
-        if mistakes and would_change and not has_asked:
-            if not _may_continue(mistakes):
-                return {
-                    "failed": True,
-                    "msg": f"{' '.join(notices)} Nothing was changed. Correct that, and run the playbook again.",
-                }
-            has_asked = True
-        return {"changed": False, "notices": notices, "has_asked": has_asked, "time": time.time()}
+        risks += [Risk("misread_inventory", message) for message in problems]
+        run_state.begin_job()
+        run_state.report(*map(Note, [*iter_conflicts(playbook, of_controller), *_check_kit(playbook, variables)]))
+        if registry.playbooks[playbook].only_reads:
+            run_state.report(*(Note(risk.text) for risk in risks))
+        else:
+            try:
+                self.open_consent(variables).require(*risks)
+            except CustodesError as error:
+                return {"failed": True, "msg": str(error)}
+        return {"changed": False, "time": time.time()}
 
 
 def _check_kit(playbook: str, variables: Mapping[str, Any]) -> list[str]:
@@ -119,14 +116,3 @@ def _collect_names(variables: Mapping[str, Any]) -> set[str]:
     for host in variables["ansible_play_hosts_all"]:
         names.update(variables["hostvars"][host])
     return set(map(str, names))
-
-
-def _may_continue(mistakes: list[str]) -> bool:
-    """Without a terminal, the run goes on."""
-    # Since 2.19, Ansible shows a warning only when its task has ended.
-    question = "\n".join([*map(escape_line, mistakes), "The run would ignore that input. To continue anyway, type yes"])
-    try:
-        answer = ask(question, False)
-    except CustodesError:
-        return False
-    return answer is None or answer.strip().lower() in ("yes", "y")

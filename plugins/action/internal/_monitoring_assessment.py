@@ -29,7 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_in
     read_settings,
     run_step,
 )
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
     Reader,
     get_start_warnings,
@@ -87,7 +87,6 @@ class ActionModule(Action):
     ) -> dict[str, Any]:
         access = _describe_access(settings)
         built = report.build_report(assessment, get_start_warnings(variables), list_inventories(variables), access)
-        show(built)
         stem = Path(settings.assess_directory, report.NAME)
         return conclude(built, assessment, stem, settings.assess_fail_on, check_mode=self._task.check_mode)
 

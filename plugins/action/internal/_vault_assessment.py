@@ -34,7 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.assessment_in
     list_unread,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, list_login_secrets
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader, get_start_warnings
@@ -60,7 +60,6 @@ class ActionModule(Action):
             settings = self._reader.read(AssessmentSettings)
             assessment = self._mask(self._assess(settings))["assessment"]
             built = report.build_report(assessment, get_start_warnings(self._variables))
-            show(built)
             stem = Path(settings.directory, report.NAME)
             return conclude(built, assessment, stem, settings.fail_on, check_mode=self._task.check_mode)
         except (AnsibleError, CustodesError, OSError, ValueError) as error:

@@ -30,7 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.pod_lender import Lender
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.restore_input import (
     VARIABLES,
     ask_key_shares,
@@ -107,7 +107,6 @@ class ActionModule(Action):
             if args["for_drill"]:
                 return {"changed": False, "proof": record, "source": source}
             report, stem = build_report(record), Path(variables.get("vault_proof_directory") or ".", "vault-proof")
-            show(report)
             result = conclude(report, record, stem, check_mode=self._task.check_mode)
         except (CustodesError, AnsibleError, OSError, ValueError) as error:
             return {"failed": True, "msg": hide(str(error), variables, secrets)}

@@ -11,7 +11,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude
 
 SPEC: dict[str, dict[str, Any]] = {
     "assessment": {"type": "dict", "required": True},
@@ -31,7 +31,6 @@ class ActionModule(Action):
         options = self.validate_argument_spec(argument_spec=SPEC)[1]
         assessment, stem = options["assessment"], Path(options["directory"]).absolute() / report.NAME
         built = report.build_report(assessment)
-        show(built)
         try:
             return conclude(built, assessment, stem, options["fail_on"], check_mode=self._task.check_mode)
         except FileError as error:

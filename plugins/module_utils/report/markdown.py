@@ -10,13 +10,14 @@ from collections.abc import Iterator
 from ..base.text import escape_line, escape_markdown, markdown_row
 from .frame import VERDICT_SYMBOLS
 from .model import Cell, Fix, Report, Section, Table, Verdict
+from .outcome import group_remarks, settle
 from .page import STYLES
 from .repeats import share_fixes
 
 
 def render_markdown(report: Report) -> str:
     """Return the text."""
-    return "\n\n".join(filter(None, _iter_blocks(share_fixes(report)))) + "\n"
+    return "\n\n".join(filter(None, _iter_blocks(share_fixes(settle(report))))) + "\n"
 
 
 def _iter_blocks(report: Report) -> Iterator[str]:
@@ -24,6 +25,10 @@ def _iter_blocks(report: Report) -> Iterator[str]:
     yield from map(escape_markdown, report.scope)
     yield f"**{escape_markdown(_format_cell(report.headline))}** {escape_markdown(report.summary)}".strip()
     yield "\n".join(f"- **{fact.label}:** {escape_markdown(fact.text)}" for fact in report.facts)
+    for title, group in group_remarks(report.remarks).items():
+        yield f"## {title}"
+        for remark in group:
+            yield from _format_item(remark.text, remark.fix)
     if report.attention:
         yield "## Needs attention"
     for number, notice in enumerate(report.attention, 1):

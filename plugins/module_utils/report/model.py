@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import NamedTuple, Union
+from typing import ClassVar, NamedTuple, Union
 
 NEVER = "never"
 """The value of ``fail_on`` with which no verdict fails a run."""
@@ -16,7 +16,6 @@ CAUTION = "Caution"
 """The label of a fact that is a warning."""
 MAX_ROWS = 200
 """The rows of a table or a timeline in a file for people."""
-_MAX_FAILED_ROWS = 12
 
 
 class Level(Enum):
@@ -75,8 +74,45 @@ class RepeatedFix(Fix):
         return self.object_commands
 
 
+@dataclass(frozen=True)
+class Remark:
+    """A statement of a job about its work: an `OpenPoint` or a `Note`. Before a change, a harm is a `risks.Risk`."""
+
+    kind: ClassVar[str]
+    text: str
+    fix: Fix = Fix()
+
+    def __str__(self) -> str:
+        """Return the statement and its fix as one text."""
+        return f"{self.text} {self.fix}".strip()
+
+    def to_dict(self) -> dict[str, str]:
+        """Return the form for JSON, which `load_remark` reads."""
+        return {"kind": self.kind, "text": self.text, "advice": self.fix.advice, "command": self.fix.command}
+
+
+@dataclass(frozen=True)
+class OpenPoint(Remark):
+    """A part of the job is not done, or was not shown to work. The job finishes what it can, and then fails."""
+
+    kind = "open_point"
+
+
+@dataclass(frozen=True)
+class Note(Remark):
+    """Nothing is wrong, or only the operator can do it. It stands once, below the verdict."""
+
+    kind = "note"
+
+
+def load_remark(fields: Mapping[str, str]) -> Remark:
+    """Return the remark that `Remark.to_dict` has written."""
+    remark_type = Note if fields["kind"] == Note.kind else OpenPoint
+    return remark_type(fields["text"], Fix(fields["advice"], fields["command"]))
+
+
 class Notice(NamedTuple):
-    """A fact that is not a row."""
+    """An item of an assessment that is not a row."""
 
     text: str
     fix: Fix = Fix()
@@ -207,6 +243,8 @@ class Report:
         outcome: the word of the `scale` that ``fail_on`` judges. Only a job with ``fail_on`` has the two.
         obstacle: the reason why the job could not examine its subject, for the error of a run in CI.
         facts: what a job has done or measured. They stand directly below the headline.
+        headline: the verdict on the finished work. `outcome.settle` lowers it if a point is open.
+        remarks: the open points and the notes.
     """
 
     title: str
@@ -220,6 +258,7 @@ class Report:
     outcome: str = ""
     obstacle: str = ""
     facts: Sequence[Fact] = ()
+    remarks: Sequence[Remark] = ()
 
     def __post_init__(self) -> None:
         """Check the evidence."""
@@ -231,14 +270,3 @@ class Report:
     def rows(self) -> list[Row]:
         """The rows of all sections."""
         return [row for section in self.sections for row in section.rows]
-
-    def find_failure(self, fail_on: str) -> str:
-        """Return the reason to fail a run in CI, or "". `fail_on` is NEVER, or the best verdict that fails it."""
-        if fail_on == NEVER or self.scale is None:
-            return ""
-        refused = list(self.scale.levels)[self.scale.rank(fail_on) :]
-        if self.outcome not in refused:
-            return ""
-        rows = [f"{row.title}: {row.verdict.text}." for row in self.rows if row.verdict.text in refused]
-        reason = f"The assessment did not pass. {self.headline.text} ({self.summary})."
-        return " ".join(filter(None, [reason, self.obstacle, *rows[:_MAX_FAILED_ROWS]]))

@@ -13,7 +13,8 @@ from typing import Any
 from ..base.disk.files import new_file, write_json
 from . import charts
 from .frame import Page, svg_markup
-from .model import CAUTION, MAX_ROWS, Level, Report, Span, Timeline
+from .model import MAX_ROWS, Level, Report, Span, Timeline
+from .outcome import group_remarks, settle
 from .repeats import share_fixes
 
 STYLES = {Level.GOOD: "passed", Level.NEUTRAL: "skipped", Level.DOUBTFUL: "aborted", Level.BAD: "failed"}
@@ -24,7 +25,8 @@ _LABEL_WIDTH, _MAX_LABEL_LENGTH, _MAX_LABEL_LINES = 290, 38, 3
 def render_page(report: Report) -> str:
     """Return the page."""
     page = Page(Path(__file__).with_name("report.html.j2"), draw=_draw)
-    return page.render(report.title, report=share_fixes(report), styles=STYLES, caution=CAUTION)
+    shown, remarks = share_fixes(settle(report)), group_remarks(report.remarks)
+    return page.render(report.title, report=shown, remarks=remarks, styles=STYLES)
 
 
 def _draw(timeline: Timeline) -> Any:

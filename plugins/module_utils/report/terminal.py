@@ -11,7 +11,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ..base.text import escape_line, wrap_line
-from .model import Fact, Fix, Level, Report, Row, Section, Table, Verdict
+from .model import Fact, Fix, Level, Remark, Report, Row, Section, Table, Verdict
+from .outcome import group_remarks, settle
 from .repeats import REFERENCE, share_fixes
 
 _COLORS = {Level.GOOD: "green", Level.DOUBTFUL: "yellow", Level.BAD: "red"}
@@ -30,12 +31,13 @@ class Line(NamedTuple):
 
 def render_lines(report: Report) -> Iterator[Line]:
     """Yield the lines."""
-    report = share_fixes(report)
+    report = share_fixes(settle(report))
     summary = f" ({report.summary})" if report.summary else ""
     yield Line(escape_line(report.headline.text + summary), _COLORS.get(report.headline.level))
     for sentence in report.scope:
         yield from _wrap(sentence, "")
     yield from render_facts(report.facts)
+    yield from render_remarks(report.remarks)
     if report.attention:
         yield from _format_heading("Needs attention")
     for number, notice in enumerate(report.attention, 1):
@@ -55,9 +57,18 @@ def render_facts(facts: Iterable[Fact]) -> Iterator[Line]:
         yield from _wrap(fact.text, f"  {fact.label:<7} ")
 
 
+def render_remarks(remarks: Iterable[Remark]) -> Iterator[Line]:
+    """Yield the open points, and then the notes."""
+    for title, group in group_remarks(remarks).items():
+        yield Line(f"{title}:")
+        for remark in group:
+            yield from _wrap(remark.text, "  - ")
+            yield from _format_fix(remark.fix)
+
+
 def render_brief(report: Report) -> Iterator[Line]:
     """Yield the end of a long run: what needs attention, the headline, the facts and the next steps, but no section."""
-    report = share_fixes(report)
+    report = share_fixes(settle(report))
     yield Line("")
     for number, notice in enumerate(report.attention, 1):
         yield from _wrap(notice.text, f"{number}. ")
@@ -65,6 +76,7 @@ def render_brief(report: Report) -> Iterator[Line]:
     for line in _wrap(f"{report.headline.text} {report.summary}".strip(), ""):
         yield Line(line.text, _COLORS.get(report.headline.level))
     yield from render_facts(report.facts)
+    yield from render_remarks(report.remarks)
     if report.next_steps:
         yield Line("Still to do:")
     for number, step in enumerate(report.next_steps, len(report.attention) + 1):

@@ -15,14 +15,14 @@ from .declaration import Variables
 _REST = "_raw_params"
 """The variable that gets the words after the blank. They may be a part of a secret."""
 _START_OF_TIME = re.compile(r"\d{4}-\d\d-\d\d(T[\d:.]+)?")
-_WARNING = (
+_MESSAGE = (
     "Ansible has cut a value of -e at a blank, and ignores the rest. Put a second pair of quotes around that value, as "
     "in -e \"NAME='two words'\"."
 )
 
 
 def check_cut_values(variables: Variables, own: Iterable[str]) -> list[str]:
-    """Return a warning for a cut value. Raises ConfigError if it is a time in one of the playbook's `own` variables."""
+    """Return a message for a cut value. Raises ConfigError if it is a time in one of the playbook's `own` variables."""
     if _REST not in variables:
         return []
     texts = {name: variables[name] for name in own if isinstance(variables.get(name), str)}
@@ -35,4 +35,4 @@ def check_cut_values(variables: Variables, own: Iterable[str]) -> list[str]:
             raise ConfigError(
                 f"Cannot use {name}: Ansible has cut its time at the blank. Use -e {name}={time} instead."
             )
-    return [_WARNING]
+    return [_MESSAGE]

@@ -64,12 +64,6 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-notices:
-  description: Warnings about the variables, which the result of the run repeats.
-  returned: success
-  type: list
-  elements: str
-  sample: []
 msg:
   description: Reason why the playbook must not run.
   returned: failure

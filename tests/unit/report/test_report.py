@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Evidence, Row, Section
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.repeats import share_causes
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.facts import Voters
@@ -61,4 +62,4 @@ def test_an_assessment_of_an_earlier_release_is_shown_without_an_invented_covera
 
 
 def test_the_error_in_ci_says_why_the_cluster_could_not_be_assessed():
-    assert "It is sealed." in build_report(assess(problem="It is sealed.")).find_failure("fails")
+    assert "It is sealed." in judge(build_report(assess(problem="It is sealed.")), "fails").failure

@@ -101,7 +101,7 @@ class Interview:
         """Return enough key shares, or none. Raises VaultConfigError for an invalid variable."""
         given = self._run.settings.key_shares
         if given is None:
-            given = collect_shares(self.ask, f"{purpose} ({threshold} needed). Leave it empty to skip", threshold)
+            given = collect_shares(self.ask, f"{purpose}.", threshold)
         shares = parse_key_shares(given, KEY_SHARES)
         self.secrets += shares
         return shares if len(shares) >= threshold else []

@@ -10,7 +10,8 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
+from itertools import combinations, islice
 from typing import Optional
 
 from ...base.errors import VaultConfigError
@@ -20,6 +21,7 @@ _SHARE_BYTES = (32, 33)
 """A single share is the key itself. One of several shares has one more byte."""
 _LONGEST_WORD = 24
 """Length of the longest word around the shares. A longer word is a share, even if it is damaged."""
+_MAX_COMBINATIONS = 500
 
 _NOISE = re.compile(r"\x1b\[[0-9;]*[m~]|[\u200b\ufeff]|^[ \t]*#.*", re.MULTILINE)
 _OTHER_VALUE = re.compile(r"""\b(?:root[_\s]?token|nonce)["']?\s*[:=]\s*["']?[\w.+/=-]*""", re.IGNORECASE)
@@ -77,27 +79,56 @@ def parse_key_shares(value: object, source: str = "key_shares") -> list[str]:
     return drop_repeated(shares)
 
 
-def collect_shares(ask: Callable[[str], Optional[str]], question: str, threshold: Optional[int] = None) -> str:
-    """Ask the key holders in turn, until they have entered `threshold` distinct shares, or an empty answer.
+def collect_shares(
+    ask: Callable[[str], Optional[str]],
+    purpose: str,
+    threshold: Optional[int] = None,
+    are_right: Callable[[Sequence[str]], Optional[bool]] = lambda _shares: None,
+) -> list[str]:
+    """Ask the key holders in turn, until they have entered `threshold` right shares, or an empty answer.
+
+    Every job asks for shares with this function. After a mistake, the other holders need not type again.
+
+    Args:
+        ask: returns a hidden answer, or None if no operator can answer.
+        purpose: a sentence that says which shares are needed, and what for.
+        are_right: tests `threshold` shares. It returns None if it cannot.
 
     Returns:
-        The valid answers as lines. An invalid one is asked for again, so that the other holders need not type again.
+        The distinct shares. After an empty answer, they can be too few, or wrong.
     """
-    answers: list[str] = []
-    while answer := (ask(question) or "").strip():
-        if problem := describe_invalid(find_key_shares(answer), "that answer"):
-            question = f"{problem} Repeat the answer, or enter nothing to stop"
+    shares: list[str] = []
+    rejected: set[Sequence[str]] = set()
+    remark = purpose
+    while answer := (ask(_format_question(remark, len(shares), threshold)) or "").strip():
+        found = find_key_shares(answer)
+        if remark := describe_invalid(found, "that answer") or "":
             continue
-        answers.append(answer)
-        shares = find_key_shares(answers)
-        if threshold is None:
-            question = f"Key share {len(shares) + 1}. Leave it empty after the last share"
+        known, shares = len(shares), drop_repeated([*shares, *found])
+        if len(shares) == known:
+            remark = "That share was already entered."
+        if not threshold or len(shares) < threshold:
             continue
-        missing = threshold - len(drop_repeated(shares))
-        if missing <= 0:
-            break
-        question = f"Enter the next key share ({missing} more), or nothing to stop"
-    return "\n".join(answers)
+        # Only the combination shows a wrong share, so a further share takes the place of each earlier one in turn.
+        for choice in islice(combinations(reversed(shares), threshold), _MAX_COMBINATIONS):
+            if choice in rejected:
+                continue
+            is_right = are_right(choice[::-1])
+            if is_right is not False:
+                return list(choice[::-1]) if is_right else shares
+            rejected.add(choice)
+        remark = "These shares do not fit: at least one is wrong. The right ones need not be entered again."
+    return shares
+
+
+def _format_question(remark: str, entered: int, threshold: Optional[int]) -> str:
+    if not threshold:
+        share = f"key share {entered + 1}"
+    elif entered < threshold:
+        share = f"key share {entered + 1} of {threshold}"
+    else:
+        share = "the corrected key share, or another one"
+    return f"{remark}\nEnter {share}. You can paste several. An empty answer ends".lstrip()
 
 
 def _decode(share: str) -> Optional[bytes]:

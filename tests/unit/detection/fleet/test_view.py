@@ -15,6 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.host imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import health, job, sweep
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.changes import packages
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, report, view
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page
 from lab.reports import as_text
 from unit.closed_port import CLOSED
@@ -29,7 +30,7 @@ def assess(**replies):
 
 
 def has_failed(assessment, fail_on):
-    return bool(report.build_report(assessment, "deploy").find_failure(fail_on))
+    return bool(judge(report.build_report(assessment, "deploy"), fail_on).failure)
 
 
 def forge(reply, **fields):
@@ -145,7 +146,7 @@ def test_a_finding_that_no_webhook_has_accepted_is_named_after_its_end(host):
 def test_an_incomplete_view_counts_as_blind(host):
     assessment = view.assess([("web", host.answer())], 1e9, None, "web,dbb", ["No host matches dbb."])
     built = report.build_report(assessment, "deploy")
-    assert "dbb" in built.find_failure("blind")
+    assert "dbb" in judge(built, "blind").failure
     assert "clean" not in built.headline.text
 
 

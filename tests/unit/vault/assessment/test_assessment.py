@@ -13,6 +13,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.health.crls import CrlDeadline
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.health.issuing import IssuerDeadline
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_deadlines import Deadlines
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import render_page, write_files
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.estate import Estate
@@ -231,7 +232,7 @@ def test_a_vulnerable_version_is_a_finding_that_fails_no_run(product, version, f
     found = [(one["id"], fixed in one["message"]) for one in result["findings"]]
     assert found == ([("vulnerable_version", True)] if fixed else [])
     assert next(one for one in result["disasters"] if one["id"] == "cluster_lost")["verdict"] == "survives"
-    assert report.build_report({**assess(), "findings": result["findings"]}).find_failure("unknown") == ""
+    assert judge(report.build_report({**assess(), "findings": result["findings"]}), "unknown").failure == ""
 
 
 def test_a_brief_table_shows_only_the_most_urgent_crl():
@@ -452,7 +453,7 @@ def test_a_pasted_command_names_the_same_store(options):
 )
 def test_option_for_ci(facts, failing):
     assert [
-        name for name in ("never", "fails", "unknown") if report.build_report(assess(**facts)).find_failure(name)
+        name for name in ("never", "fails", "unknown") if judge(report.build_report(assess(**facts)), name).failure
     ] == failing
 
 

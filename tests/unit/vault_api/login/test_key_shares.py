@@ -115,14 +115,23 @@ def test_output_without_a_share_is_not_taken_as_unset():
 def test_holders_take_turns_until_there_are_enough_distinct_shares():
     answers = [SHARES[0], SHARES[0], f"Unseal Key 2: {SHARES[1]}", SHARES[2]]
     ask = Mock(side_effect=[*answers[:2], SHARES[1][:30], *answers[2:]])
-    assert collect_shares(ask, "Shares", 3).splitlines() == answers
+    assert collect_shares(ask, "Shares", 3) == list(SHARES[:3])
     questions = [call.args[0] for call in ask.call_args_list]
-    for question, words in zip(questions, ["Shares", "2 more", "2 more", "Repeat the answer", "1 more"], strict=True):
+    for question, words in zip(questions, ["1 of 3", "2 of 3", "2 of 3", "2 of 3", "3 of 3"], strict=True):
         assert words in question
 
 
 @pytest.mark.parametrize("last", ["", " ", None])
 def test_without_a_threshold_only_an_empty_answer_ends_the_questions(last):
     ask = Mock(side_effect=[*SHARES[:3], last])
-    assert collect_shares(ask, "Shares").split() == list(SHARES[:3])
-    assert ask.call_args.args[0].startswith("Key share 4.")
+    assert collect_shares(ask, "Shares") == list(SHARES[:3])
+    assert ask.call_args.args[0].startswith("Enter key share 4.")
+
+
+@pytest.mark.parametrize("position", [0, 1, 2])
+def test_only_a_wrong_share_is_asked_for_again(position):
+    wrong = "ab" * 33
+    typed = [*SHARES[:position], wrong, *SHARES[position:3]]
+    ask = Mock(side_effect=typed)
+    assert collect_shares(ask, "Shares", 3, lambda shares: wrong not in shares) == list(SHARES[:3])
+    assert ask.call_count == 4

@@ -18,7 +18,7 @@ def _ask(name: str, text: str, *, is_secret: bool = True) -> Interview:
 
 
 def _ask_for_shares(subject: str) -> Interview:
-    text = f"Enter {subject}, one at a time or separated by spaces, or paste the output of operator init"
+    text = f"The recovery needs {subject}."
     question = Question(name=names.KEY_SHARES, text=text, is_secret=True, choices=[])
     return Interview(lambda context: [{**question, "key_threshold": context.run.key_threshold}])
 

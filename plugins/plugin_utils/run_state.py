@@ -1,0 +1,123 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Keep the open points, the notes and the answers of a run, until its job shows them.
+
+Each task has its own process, so the tasks share a file in the private directory of the run, which Ansible removes.
+A remark must have no secret.
+"""
+
+from __future__ import annotations
+
+import atexit
+import fcntl
+import json
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+
+from ansible import constants
+from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line, join_names
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint, Remark, load_remark
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import Line, render_remarks
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+
+
+@dataclass
+class _State:
+    """The content of the file.
+
+    Attributes:
+        is_in_job: a playbook of the collection has begun, and will show the remarks at its end.
+        remarks: the remarks that nobody has shown, each with its ``host``.
+        answers: the operator's answers by their questions.
+    """
+
+    is_in_job: bool = False
+    remarks: list[dict[str, str]] = field(default_factory=list)
+    answers: dict[str, str] = field(default_factory=dict)
+
+
+def _locate() -> Path:
+    return Path(constants.DEFAULT_LOCAL_TMP, "custodes-run.json")
+
+
+@contextmanager
+def _open_state() -> Iterator[_State]:
+    # Not through base/: the directory is private to this run.
+    with _locate().open("a+b") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.seek(0)
+        state = _State(**load_json(file.read() or b"{}", surrogates=True))
+        yield state
+        file.truncate(0)
+        file.write(json.dumps(asdict(state)).encode())
+
+
+def begin_job() -> None:
+    """Let the open points of all later tasks wait for `end_job`."""
+    with _open_state() as state:
+        state.is_in_job = True
+
+
+def is_in_job() -> bool:
+    """Return whether a playbook of the collection will show the remarks."""
+    with _open_state() as state:
+        return state.is_in_job
+
+
+def report(*remarks: Remark, host: str = "") -> None:
+    """Add remarks to the result of the run. The text of a remark about a `host` does not name it."""
+    if remarks:
+        with _open_state() as state:
+            state.remarks += [{**remark.to_dict(), "host": host} for remark in remarks]
+
+
+def end_job() -> list[Remark]:
+    """Return the remarks for the caller to show. One that is equal for several hosts stands once, with their names."""
+    with _open_state() as state:
+        entries, state.remarks, state.is_in_job = state.remarks, [], False
+    hosts: dict[Remark, set[str]] = {}
+    for entry in entries:
+        hosts.setdefault(load_remark(entry), set()).update(filter(None, [entry["host"]]))
+    return [
+        replace(remark, text=f"{join_names(sorted(names))}: {remark.text}") if names else remark
+        for remark, names in hosts.items()
+    ]
+
+
+def take_open_points(host: str) -> list[Remark]:
+    """Return the open points of a host and of the controller, for the caller to show."""
+    with _open_state() as state:
+        taken = [one for one in state.remarks if one["kind"] == OpenPoint.kind and one["host"] in (host, "")]
+        state.remarks = [one for one in state.remarks if one not in taken]
+    return list(map(load_remark, taken))
+
+
+def ask_once(question: str, host: str = "") -> str | None:
+    """Return the answer, or None if no operator can answer. A question that is equal for many hosts is asked once."""
+    place = f"On {escape_line(host)}, and on each other host of this run with the same risk:\n" if host else ""
+    with _open_state() as state:
+        answer = state.answers.get(question) or ask(place + question, is_secret=False)
+        if answer and answer.strip().lower() in ("yes", "no"):
+            state.answers[question] = answer
+    return answer
+
+
+def show_lines(lines: Iterable[Line]) -> None:
+    """Print rendered lines."""
+    for line in lines:
+        Display().display(line.text, color=line.color)
+
+
+@atexit.register
+def _show_rest() -> None:
+    """Show the remarks of a run that has failed before its result, and the notes of a role in a user's playbook.
+
+    ansible-playbook imports each action itself before a worker runs it, and a worker ends without these handlers.
+    """
+    if _locate().exists():
+        show_lines(render_remarks(end_job()))
