@@ -64,7 +64,7 @@ def read_former_records(task_vars: Mapping[str, Any], stores: Sequence[Mapping[s
 def warn_of_old_kit(task_vars: Mapping[str, Any], stores: Sequence[Mapping[str, Any]]) -> None:
     """Show a warning if the backups have left these stores, or if a newer kit exists."""
     found = check_staleness(stores, find_edition(task_vars), read_former_records(task_vars, stores))
-    for sentence in found.warnings + found.unchecked:
+    for sentence in found.findings + found.unchecked:
         Display().warning(hide(sentence, {"stores": stores}, []))
 
 

@@ -15,6 +15,8 @@ from typing import Any, NamedTuple
 
 from ...base.errors import FileError
 from ...base.times import format_time
+from ...report.model import Note
+from ...report.risks import Risk
 from ...vault_api.products import parse_version
 from ..backup.objective import Objective
 from ..catalog.copies import isolate_store
@@ -39,7 +41,7 @@ class Staleness:
     """The result of `check_staleness`.
 
     Attributes:
-        warnings: sentences for the operator. A move comes first.
+        findings: sentences for the operator. A move comes first.
         moved_to: the labels of the stores that get the backups now, and that the run does not read.
         newer_stores: the same, with those that the run reads.
         is_old: a newer kit exists.
@@ -47,12 +49,24 @@ class Staleness:
         unchecked: why it is not known whether the kit is current.
     """
 
-    warnings: list[str] = field(default_factory=list)
+    findings: list[str] = field(default_factory=list)
     moved_to: list[str] = field(default_factory=list)
     newer_stores: list[str] = field(default_factory=list)
     is_old: bool = False
     had_log: bool = False
     unchecked: list[str] = field(default_factory=list)
+
+    @property
+    def risks(self) -> list[Risk]:
+        """The harm for a job that takes data or settings from these stores and this kit."""
+        if not (self.is_old or self.moved_to):
+            return []
+        return [Risk("old_kit" if self.is_old else "moved_backups", " ".join(self.findings))]
+
+    @property
+    def notes(self) -> list[Note]:
+        """All that was found, for a job that meets none of the `risks`."""
+        return list(map(Note, self.findings + self.unchecked))
 
 
 class _Reading(NamedTuple):
@@ -113,7 +127,7 @@ def _add_return(result: Staleness, label: str, record: KitRecord) -> None:
     targets = record.moved_to[:_MAX_LABELS] or [label]
     onward = f" and then to {', '.join(targets)}" if record.moved_to else ""
     when = format_time(record.written_at)
-    result.warnings.append(f"The backups have moved back to {label}{onward}, says a record of {when}. {_UNREAD}")
+    result.findings.append(f"The backups have moved back to {label}{onward}, says a record of {when}. {_UNREAD}")
     result.moved_to += [target for target in targets if target not in result.moved_to]
     result.newer_stores += targets
     result.is_old = True
@@ -131,7 +145,7 @@ def _find_moves(readings: Sequence[_Reading], kit: Edition | None) -> Staleness:
         places = ", ".join(f"{target} on another server" if target == label else target for target in targets)
         effect = _UNREAD if len(unread) == len(targets) else "This run also reads a store that still gets them."
         when = format_time(note.written_at)
-        result.warnings.append(f"The backups have moved from {label} to {places}, says a note of {when}. {effect}")
+        result.findings.append(f"The backups have moved from {label} to {places}, says a note of {when}. {effect}")
         result.moved_to += [target for target in unread if target not in result.moved_to]
         result.newer_stores += targets
     return result
@@ -161,16 +175,16 @@ def _add_newer_kit(result: Staleness, record: KitRecord, kit: Edition, readings:
     if not differences:
         return
     result.is_old, result.had_log = True, had_log
-    result.warnings.append(
+    result.findings.append(
         f"This recovery kit is old. The store knows a newer kit, {name}, which differs in: {', '.join(differences)}. "
         "Use the newer kit if you can get it."
     )
     if had_log and lacks_log_key:
-        result.warnings.append(
+        result.findings.append(
             "Only the newer kit has the key of the archived Raft log, which has the writes after the last snapshot."
         )
     if had_log and not _archives_log(kit.rpo):
-        result.warnings.append("On new hosts, a takeover with this kit's vault_rpo turns the log archive off.")
+        result.findings.append("On new hosts, a takeover with this kit's vault_rpo turns the log archive off.")
 
 
 def _archives_log(rpo: int) -> bool:

@@ -83,17 +83,21 @@ def test_a_move_is_found_in_a_store_without_snapshots_even_without_a_kit(site, t
     for kit in (old, new, None):
         found = site.check("a", kit)
         assert (found.moved_to, found.is_old) == ([str(tmp_path / "b")], kit is old)
-        assert found.moved_to[0] in found.warnings[0]
-        assert "vault_store" in found.warnings[0]
-    assert site.check("b", new).warnings == []
-    assert site.check("a", old._replace(cluster_id="other")).warnings == []
+        assert found.moved_to[0] in found.findings[0]
+        [risk] = found.risks
+        assert risk.name == ("old_kit" if kit is old else "moved_backups")
+        assert "vault_store" in risk.text
+    assert site.check("ab", new).risks == []
+    assert len(site.check("ab", new).notes) == 1
+    assert site.check("b", new).findings == []
+    assert site.check("a", old._replace(cluster_id="other")).findings == []
 
 
 @pytest.mark.parametrize("records", [True, False])
 def test_a_move_back_ends_the_note(site, records):
     site.back_up_to("a")
     between, back = site.back_up_to("b"), site.back_up_to("a", records=records)
-    assert site.check("a", back).warnings == []
+    assert site.check("a", back).findings == []
     assert bool(site.check("b", between).moved_to) == records
     assert bool(site.check("a", None).moved_to) != records
 
@@ -133,7 +137,7 @@ def test_a_kit_from_before_the_log_archive_is_old_and_the_record_has_no_secret(s
     site.back_up_to("a", vault_rpo="10s")
     found = site.check("a", old)
     assert (found.is_old, found.had_log, found.moved_to) == (True, True, [])
-    assert "10s" in found.warnings[0]
+    assert "10s" in found.findings[0]
     for secret in (site.kit["vault_recovery_store"]["log_key"], site.kit["vault_recovery_auth"]["secret_id"]):
         assert secret not in (tmp_path / "a" / RECORD).read_text()
 
@@ -143,7 +147,7 @@ def test_a_kit_stays_current_after_a_rerun_and_after_an_update_that_the_store_ha
     assert site.back_up_to("a") == first
     assert not site.answer["changed"]
     for kit in (first, site.back_up_to("a", records=False, vault_rpo="10s")):
-        assert site.check("a", kit).warnings == []
+        assert site.check("a", kit).findings == []
 
 
 @pytest.mark.parametrize(
@@ -161,8 +165,8 @@ def test_the_warning_names_the_newer_kit_and_the_difference(write, path, tmp_pat
     write(**changes)
     new, stores = read_edition(path), [as_store(tmp_path)]
     moves.write_from_controller([], stores, describe_record(new))
-    warnings = check_staleness(stores, old).warnings
-    assert [subject in one and new.revisions[-1] in one for one in warnings] == ([True] if subject else [])
+    findings = check_staleness(stores, old).findings
+    assert [subject in one and new.revisions[-1] in one for one in findings] == ([True] if subject else [])
 
 
 @pytest.mark.parametrize(
@@ -198,14 +202,14 @@ def test_an_unreadable_record_is_named_and_outdates_no_kit(site, tmp_path, text)
     kit = site.back_up_to("a")
     (tmp_path / "a" / RECORD).write_text(text)
     found = site.check("a", kit)
-    assert (found.warnings, len(found.unchecked)) == ([], 1)
+    assert (found.findings, len(found.unchecked)) == ([], 1)
 
 
 def test_a_malformed_note_gives_short_printable_text(site, tmp_path):
     kit = site.back_up_to("a")
     note = {"format": 1, "cluster_id": "1", "moved_to": ["\x1b[2J\n" * 200] * 50, "parts": 1, "written_at": 1e99}
     (tmp_path / "a" / RECORD).write_text(json.dumps(note))
-    [warning] = site.check("a", kit).warnings
+    [warning] = site.check("a", kit).findings
     assert warning.isprintable()
     assert len(warning) < 5000
 
@@ -216,13 +220,13 @@ def test_the_newer_kit_learns_that_a_takeover_has_moved_the_backups_back(site, t
     site.back_up_to("b")
     new = site.back_up_to("c")
     assert site.back_up_to("c") == new
-    assert site.check_current("c").warnings == []
+    assert site.check_current("c").findings == []
     site.record_later("a", old, **fields)
     found = site.check_current("c")
     assert (found.moved_to, found.is_old) == ([str(tmp_path / "a")], True)
     assert site.check_current("a").moved_to == []
     site.record_later("c", new, 120)
-    assert site.check_current("c").warnings == []
+    assert site.check_current("c").findings == []
 
 
 def test_a_former_store_can_note_the_next_move_of_another_copy(site):
@@ -243,7 +247,7 @@ def test_a_former_store_without_a_note_reused_damaged_or_deleted_gives_no_warnin
     ):
         change()
         found = site.check_current("b")
-        assert found.warnings + found.unchecked == []
+        assert found.findings + found.unchecked == []
     assert not (tmp_path / "a").exists()
 
 

@@ -25,7 +25,7 @@ def check(context: Context) -> None:
         former = {label: KitRecord(**fields) for label, fields in progress.former.items()}
         found = check_staleness(context.settings.stores, kit, former)
         progress.is_old = found.is_old
-        context.save({"kit_warnings": context.clean(found.warnings), "moved_to": context.clean(found.moved_to)})
+        context.save({"kit_warnings": context.clean(found.findings), "moved_to": context.clean(found.moved_to)})
         for problem in found.unchecked:
             context.warn(problem)
     context.say([f"WARNING: {sentence}" for sentence in context.state.get("kit_warnings", ())])
