@@ -35,7 +35,7 @@ READ_PAGES = (
 
 def test_book_has_every_runbook_and_every_link_target() -> None:
     html = book.render(Addresses({}, {}, {}), "2026-12-01", "A4")
-    assert html.count(">Symptom</h2>") == len(list(ROOT.glob("docs/runbooks/*/*.md")))
+    assert html.count(">Symptom</h2>") == len(list(ROOT.glob("docs/runbooks/*/*.md"))) - len(book.POINTERS)
     assert set(re.findall(r'href="#?(.*?)"', html)) - set(re.findall(r' id="(.*?)"', html)) == set()
 
 

@@ -49,6 +49,11 @@ def test_printed_runbook_cuts_off_no_command(browser: Browser) -> None:
     assert max(browser.value(hidden)) <= 1
 
 
+def test_link_of_an_installed_rule_opens_the_shared_runbook(browser: Browser) -> None:
+    browser.open(OUTPUT / "docs/runbooks/alerts/filesystem-filling-up.html")
+    wait_for("the redirect", lambda: browser.value("location.pathname").endswith("/filesystem-almost-full.html"))
+
+
 def test_search_finds_an_alert(browser: Browser) -> None:
     browser.open(OUTPUT / "search.html", query="?q=VaultSealed")
     first = "document.querySelector('ul.search a')?.href"

@@ -141,13 +141,4 @@ def test_each_alert_links_to_its_runbook(file: Path) -> None:
         assert {"summary", "description", "runbook_url"} == set(rule["annotations"])
         base, page = rule["annotations"]["runbook_url"].split("/blob/main/")
         assert base == "https://github.com/custodes/security_dr"
-        assert (ROOT / page).read_text().startswith(f"# {rule['alert']}\n")
-        assert Path(page).stem == re.sub(r"(?<=.)(?=[A-Z])", "-", rule["alert"]).lower()
-
-
-def test_each_runbook_of_an_alert_belongs_to_an_existing_alert() -> None:
-    rules_text = "".join(file.read_text() for file in RULE_FILES)
-    pages = sorted((ROOT / "docs" / "runbooks" / "alerts").glob("*.md"))
-    assert pages
-    for page in pages:
-        assert f"/docs/runbooks/alerts/{page.name}\n" in rules_text, page
+        assert (ROOT / page).is_file()

@@ -69,14 +69,14 @@ def test_a_certificate_without_its_secret_fires_even_after_a_restart(honor_label
     warning = alert(
         "warning",
         {**new, "condition": "False"},
-        "certificate-not-ready",
+        "certificate-renewal-failing",
         "Certificate app2/api is not ready.",
         "cert-manager has not issued a valid certificate that matches this resource. Its issuer is internal-ca.",
     )
     critical = alert(
         "critical",
         new,
-        "certificate-not-ready",
+        "certificate-renewal-failing",
         "Certificate app2/api has no certificate in its Secret.",
         "The Secret is missing or invalid, and the issuer internal-ca has not replaced it. "
         "New pods that mount the Secret cannot start or cannot serve TLS.",

@@ -42,6 +42,15 @@ def role_defaults(role):
     return defaults
 
 
+def find_runbook_pointers() -> dict[Path, Path]:
+    """Return the runbook that each pointer leads to. A pointer is a page that keeps the link of an installed rule."""
+    pointers = {}
+    for page in ROOT.glob("docs/runbooks/alerts/*.md"):
+        if match := re.fullmatch(r"# \w+\n\nSee \[the runbook\]\((.+)\)\.\n", page.read_text()):
+            pointers[page] = page.with_name(match[1])
+    return pointers
+
+
 def list_private_plugins(root: Path) -> list[Path]:
     """Return the files of the plugins that only the collection's roles and playbooks use."""
     return sorted([*root.glob("plugins/*/_[!_]*.py"), *root.glob("plugins/*/internal/_[!_]*.py")])

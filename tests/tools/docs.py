@@ -22,6 +22,7 @@ from tools.checkout import (
     copy_checkout,
     create_venv,
     files,
+    find_runbook_pointers,
     list_private_plugins,
     read_galaxy,
 )
@@ -121,6 +122,10 @@ def _copy_pages(pages: Path) -> None:
     for page in [*pages.glob("docs/runbooks/alerts/*.md"), *pages.glob("roles/*/README.md"), *test_pages]:
         # An index links to these pages. They would make the menu too long.
         page.write_text(f"---\norphan: true\n---\n{page.read_text()}")
+    for pointer, runbook in find_runbook_pointers().items():
+        redirect = f"myst: {{html_meta: {{http-equiv=refresh: 0; url={runbook.stem}.html}}}}"
+        front_matter = f"---\norphan: true\nnosearch: true\n{redirect}\n---\n"
+        (pages / pointer.relative_to(ROOT)).write_text(front_matter + pointer.read_text())
     with (pages / "docs" / "README.md").open("a") as start_page:
         for caption, entries in MENU.items():
             lines = ["", "```{toctree}", ":hidden:", ":glob:", f":caption: {caption}", "", *entries, "```", ""]

@@ -20,7 +20,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     TEMPORARY_DIRECTORIES,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.places import PLACES
-from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import name_runbook
 from lab.attacks import ATTACKS, Attack
 from lab.situations import SITUATIONS
 from tools import declared_alerts, defaults, field_tables, metric_tables
@@ -130,7 +129,7 @@ def alerts() -> str:
     """Return the table of the tested situations."""
     rows = ["| situation | alert | budget |", "| --- | --- | --- |"]
     for case in SITUATIONS:
-        page = name_runbook(case.alert)
+        page = declared_alerts.RUNBOOK_OF[case.alert]
         link = f"[`{case.alert}`](../runbooks/alerts/{page}.md)"
         rows.append(f"| {case.fault} | {link} | {case.budget} s |")
     return "\n".join(rows) + "\n"
@@ -138,8 +137,7 @@ def alerts() -> str:
 
 def runbooks() -> str:
     """Return the list of the alert runbooks."""
-    titles = {page.read_text().splitlines()[0][2:]: page.name for page in RUNBOOKS.parent.glob("alerts/*.md")}
-    return "".join(f"- [{title}](alerts/{name})\n" for title, name in sorted(titles.items()))
+    return "".join(f"- [{alert}](alerts/{page}.md)\n" for alert, page in declared_alerts.RUNBOOK_OF.items())
 
 
 def thresholds() -> str:

@@ -10,7 +10,10 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from tools.checkout import role_defaults
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import ALERTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import name_runbook
+from tools.checkout import find_runbook_pointers, role_defaults
+from tools.declared_alerts import DECLARED, RUNBOOK_OF
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -24,7 +27,8 @@ PAGES = sorted(
         *ROOT.glob("tests/*/README.md"),
     ]
 )
-RUNBOOKS = sorted(DOCS.glob("runbooks/*/*.md"))
+POINTERS = find_runbook_pointers()
+RUNBOOKS = sorted(set(DOCS.glob("runbooks/*/*.md")) - POINTERS.keys())
 DISASTER_RUNBOOKS = [page for page in RUNBOOKS if page.parent.name == "disasters"]
 SECTIONS = ["Symptom", "Impact", "Diagnosis", "Resolution", "Verification", "Escalation"]
 
@@ -79,6 +83,19 @@ def test_runbook_has_the_standard_sections(page: Path) -> None:
     _title, *parts = re.split(r"^## (.+)\n", page.read_text(), flags=re.MULTILINE)
     assert parts[::2] == SECTIONS
     assert all(part.strip() for part in parts)
+
+
+def test_titles_of_the_runbooks_name_exactly_the_alerts_that_link_to_them() -> None:
+    titles = {page.stem: page.read_text().splitlines()[0] for page in RUNBOOKS if page.parent.name == "alerts"}
+    named = {(alert, page) for page, title in titles.items() for alert in re.findall(r"\w+", title)}
+    assert named == {(rule["alert"], rule["runbook"]) for rule in DECLARED}
+
+
+def test_page_with_the_name_of_an_alert_leads_to_its_runbook() -> None:
+    """The installed rules of earlier releases link to these pages."""
+    for alert in [*RUNBOOK_OF, *ALERTS]:
+        page = DOCS / "runbooks" / "alerts" / f"{name_runbook(alert)}.md"
+        assert POINTERS.get(page, page).stem == RUNBOOK_OF[ALERTS.get(alert, alert)], alert
 
 
 def test_drill_guide_lists_each_part_with_its_default_objective() -> None:

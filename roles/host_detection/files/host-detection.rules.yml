@@ -23,7 +23,7 @@ groups:
     annotations:
       summary: Host detection on {{ $labels.instance }} exposes no metrics.
       description: node_exporter is up but exposes no host detection metrics. Either host detection was never installed, its metrics file was removed, or node_exporter does not read the metrics directory.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-missing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
   - alert: HostDetectionFailed
     expr: host_detection_last_run_success == 0
     for: 10m

@@ -116,7 +116,7 @@ groups:
     annotations:
       summary: '{{ $labels.job }} on {{ $labels.instance }} keeps failing or restarting.'
       description: The target failed or restarted repeatedly. Each outage may be too short for its other alerts.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-flapping.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-down.md
   - alert: PrometheusDiscoveryFailing
     expr: sum by (cluster, job, instance) (changes(prometheus_sd_refresh_failures_total{job="prometheus"}[15m]) - resets(prometheus_sd_refresh_failures_total[15m])) >= (2) or sum by (cluster, job, instance) (changes(prometheus_sd_kubernetes_failures_total{job="prometheus"}[5m]) - resets(prometheus_sd_kubernetes_failures_total[5m])) >= (2) or sum by (cluster, job, instance) (changes(prometheus_sd_file_read_errors_total{job="prometheus"}[15m]) - resets(prometheus_sd_file_read_errors_total[15m])) >= (2) or sum by (cluster, job, instance) (increase(prometheus_target_sync_failed_total{job="prometheus"}[15m])) > 0
     for: 20s
@@ -127,7 +127,7 @@ groups:
     annotations:
       summary: Prometheus {{ $labels.instance }} cannot update its list of targets.
       description: Service discovery fails. Prometheus keeps scraping the previous targets, and does not monitor new ones.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-discovery-failing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
   - alert: MonitoringConfigRejected
     expr: last_over_time(prometheus_config_last_reload_successful{job="prometheus"}[2m]) == 0 or last_over_time(alertmanager_config_last_reload_successful{job="alertmanager"}[2m]) == 0
     for: 20s
@@ -158,7 +158,7 @@ groups:
     annotations:
       summary: Prometheus {{ $labels.instance }} evaluates rules too slowly.
       description: Prometheus keeps skipping evaluations of {{ $labels.rule_group }}. The alerts of this group arrive late.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-rule-evaluations-missed.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-rule-evaluation-failing.md
   - alert: PrometheusStorageFailing
     expr: increase(prometheus_tsdb_wal_writes_failed_total{job="prometheus"}[15m]) > 0 or increase(prometheus_tsdb_wal_corruptions_total{job="prometheus"}[15m]) > 0 or increase(prometheus_tsdb_mmap_chunk_corruptions_total{job="prometheus"}[15m]) > 0 or (prometheus_tsdb_wal_corruptions_total{job="prometheus"} > 0 or prometheus_tsdb_mmap_chunk_corruptions_total{job="prometheus"} > 0) and time() - process_start_time_seconds < 900
     labels:
@@ -167,7 +167,7 @@ groups:
     annotations:
       summary: Prometheus {{ $labels.instance }} cannot write its database, or found it corrupted.
       description: A write to the write-ahead log (WAL) failed, or Prometheus discarded corrupted data at its start. Samples were lost.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-storage-failing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-not-ingesting.md
   - alert: PrometheusCompactionFailing
     expr: increase(prometheus_tsdb_compactions_failed_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_reloads_failures_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_head_truncations_failed_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_wal_truncations_failed_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_checkpoint_creations_failed_total{job="prometheus"}[3h]) > 0 or increase(prometheus_tsdb_checkpoint_deletions_failed_total{job="prometheus"}[3h]) > 0
     labels:
@@ -176,7 +176,7 @@ groups:
     annotations:
       summary: Prometheus {{ $labels.instance }} cannot compact its database.
       description: A compaction, a reload of blocks or a truncation of the write-ahead log (WAL) failed. Memory and disk usage grow until it succeeds.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-compaction-failing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-not-ingesting.md
   - alert: PrometheusSamplesRejected
     expr: changes(prometheus_target_scrapes_sample_out_of_order_total{job="prometheus"}[5m]) >= (3) or changes(prometheus_target_scrapes_sample_out_of_bounds_total{job="prometheus"}[5m]) >= (3) or changes(prometheus_target_scrapes_sample_duplicate_timestamp_total{job="prometheus"}[5m]) >= (3)
     for: 10s
@@ -220,7 +220,7 @@ groups:
     annotations:
       summary: The clock of {{ $labels.instance }} is not synchronized.
       description: No time server corrects this clock, so it will drift.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-clock-not-synchronized.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-clock-skew.md
   - alert: FilesystemFillingUp
     expr: (predict_linear(node_filesystem_avail_bytes{job="node"}[1h], (4 * 3600)) < 0 and node_filesystem_avail_bytes < 0.5 * node_filesystem_size_bytes and node_filesystem_avail_bytes < node_filesystem_avail_bytes offset 5m or predict_linear(node_filesystem_files_free{job="node"}[1h], (4 * 3600)) < 0 and node_filesystem_files_free < 0.5 * node_filesystem_files and node_filesystem_files_free < node_filesystem_files_free offset 5m) and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet)/.+)(/.*)?"} == 0 or predict_linear(kubelet_volume_stats_available_bytes{ persistentvolumeclaim=~".*(vault|openbao|prometheus|alertmanager|loki|opensearch|elasticsearch).*"}[1h], (4 * 3600)) < 0 and kubelet_volume_stats_available_bytes < 0.5 * kubelet_volume_stats_capacity_bytes and kubelet_volume_stats_available_bytes < kubelet_volume_stats_available_bytes offset 5m
     for: 10m
@@ -231,7 +231,7 @@ groups:
     annotations:
       summary: '{{ with $labels.persistentvolumeclaim }}The volume {{ . }}{{ else }}The file system {{ $labels.mountpoint }} of {{ $labels.instance }}{{ end }} is filling up.'
       description: At the rate of the last hour, its space or its inodes will soon run out. Vault, Prometheus and log backends fail on a full disk.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/filesystem-filling-up.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/filesystem-almost-full.md
   - alert: FilesystemAlmostFull
     expr: (node_filesystem_avail_bytes < (0.05) * node_filesystem_size_bytes < 10e9 or node_filesystem_files_free < (0.05) * node_filesystem_files) and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet)/.+)(/.*)?"} == 0 or kubelet_volume_stats_available_bytes{persistentvolumeclaim=~".*(vault|openbao|prometheus|alertmanager|loki|opensearch|elasticsearch).*"} < (0.05) * kubelet_volume_stats_capacity_bytes or kubelet_volume_stats_inodes_free{persistentvolumeclaim=~".*(vault|openbao|prometheus|alertmanager|loki|opensearch|elasticsearch).*"} < (0.05) * kubelet_volume_stats_inodes
     for: 1m
@@ -373,7 +373,7 @@ groups:
     annotations:
       summary: Vault{{ with $labels.cluster }} cluster {{ . }}{{ end }} cannot tolerate the loss of another voter.
       description: Reported by the leader, {{ $labels.instance }}. If one more node fails, quorum is lost.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-failure-tolerance.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
   - alert: LogPipelineDown
     expr: up{job="fluent-bit"} == 0 or absent(up{job="fluent-bit"}) and on () time() - max(timestamp(up)) < 70 or rate(fluentbit_output_proc_records_total{job="fluent-bit", name=~"primary|secondary|local"}[1m]) == 0 and on (cluster, job, instance) security:log_records:rate1m > 0.01 or rate(fluentbit_output_proc_records_total{job="fluent-bit", name!~"primary|secondary|local"}[1m]) == 0 and rate(fluentbit_output_retries_total{job="fluent-bit"}[1m]) > 0 or rate(fluentbit_output_proc_records_total{job="fluent-bit"}[1m]) == 0 and on (cluster, job, instance, name) ALERTS{alertname="LogPipelineDown", alertstate="firing"}
     for: 20s
@@ -414,7 +414,7 @@ groups:
     annotations:
       summary: The primary log output of {{ $labels.instance }} lags behind the input.
       description: The output delivers only {{ $value | humanize }} records a second, far fewer than Fluent Bit reads. Its queue on disk is growing.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-primary-lagging.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-retrying.md
   - alert: LogPipelineSecondaryLagging
     expr: (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="secondary"}[1m]) > 0) < on (cluster, job, instance) group_left () (security:log_records:rate1m > 0.2) * (0.5)
     for: 20s
@@ -425,7 +425,7 @@ groups:
     annotations:
       summary: The secondary log output of {{ $labels.instance }} lags behind the input.
       description: The output delivers only {{ $value | humanize }} records a second, far fewer than Fluent Bit reads. Its queue on disk is growing.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-secondary-lagging.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-retrying.md
   - alert: LogPipelineInputStalled
     expr: rate(fluentbit_input_records_total{job="fluent-bit", name="heartbeat"}[1m]) == 0
     for: 20s
@@ -435,7 +435,7 @@ groups:
     annotations:
       summary: Fluent Bit on {{ $labels.instance }} cannot store new records.
       description: Fluent Bit has not stored its own heartbeat record for a minute. If the file system of the queue is full, every new line is lost for all outputs.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-input-stalled.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-full.md
   - alert: LogPipelineInputSilent
     expr: increase(fluentbit_input_records_total{job="fluent-bit", name!~"heartbeat|storage_backlog.*|emitter_for_.*"}[1h]) == 0 and on (cluster, job, instance, name) (changes(fluentbit_input_records_total{job="fluent-bit"}[1h] offset 1h) >= (30) or last_over_time(ALERTS{alertname="LogPipelineInputSilent", alertstate="firing"}[15m])) and on (cluster, job, instance) last_over_time(fluentbit_input_records_total{job="fluent-bit"}[2m]) or sum by (cluster, job, instance) (increase(fluentbit_input_records_total{job="fluent-bit", name!="heartbeat"}[1h])) == 0 and on (cluster, job, instance) last_over_time(fluentbit_input_records_total{job="fluent-bit"}[5m] offset 1h)
     for: 1m
@@ -456,7 +456,7 @@ groups:
     annotations:
       summary: The {{ with $labels.name }}{{ . }} {{ end }}log queue of {{ $labels.instance }} is almost full.
       description: At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-queue-filling.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
   - alert: LogPipelineDiskLow
     expr: label_replace((node_filesystem_avail_bytes < (0.1) * node_filesystem_size_bytes < 10e9 or node_filesystem_files_free < 0.05 * node_filesystem_files) and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet)/.+)(/.*)?"} == 0, "host", "$1", "instance", "(.*?)(:[0-9]+)?") and on (cluster, host) label_replace(up{job="fluent-bit"}, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
     for: 30s
@@ -467,7 +467,7 @@ groups:
     annotations:
       summary: The file system {{ $labels.mountpoint }} of {{ $labels.host }} is almost full.
       description: Little space or few inodes are free. If Fluent Bit writes to this file system, it loses lines once the file system is full.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-low.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-full.md
   - alert: LogPipelineDiskFull
     expr: label_replace((node_filesystem_avail_bytes < 2e6 < 0.1 * node_filesystem_size_bytes or node_filesystem_files_free < 10 < node_filesystem_files) and node_filesystem_readonly{job="node", mountpoint!~"/(boot|efi|media|run|snap|var/lib/(containerd|docker|kubelet))(/.*)?"} == 0, "host", "$1", "instance", "(.*?)(:[0-9]+)?") and on (cluster, host) label_replace(up{job="fluent-bit"}, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
     for: 20s
@@ -517,7 +517,7 @@ groups:
     annotations:
       summary: The dead-letter queue of {{ $labels.instance }} is full, or its limit is not enforced.
       description: Either the timer deletes the oldest dead letters, or it has not run for ten minutes and the queue can fill the disk.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letter-limit.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letters.md
   - alert: LokiNotReady
     expr: up{job="loki"} == 0 or probe_success{job="loki-ready"} == 0 or absent(up{job=~"loki|loki-ready"}) and on () time() - max(timestamp(up)) < 70
     for: 30s
@@ -538,7 +538,7 @@ groups:
     annotations:
       summary: Loki{{ with $labels.cluster }} in the cluster {{ . }}{{ end }} fails requests to {{ $labels.route }}.
       description: '{{ $value | humanizePercentage }} of the requests fail with a server error. Fluent Bit retries failed pushes, and queues the records on disk.'
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-requests-failing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-not-ready.md
   - alert: LokiDiscardingSamples
     expr: increase(loki_discarded_samples_total{job="loki"}[2m]) > (0) or loki_discarded_samples_total{job="loki"} > (0) unless loki_discarded_samples_total offset 2m unless on (cluster, job, instance) security:target_unobserved:info
     keep_firing_for: 10m
@@ -558,7 +558,7 @@ groups:
     annotations:
       summary: Loki on {{ $labels.instance }} cannot store log lines.
       description: Loki cannot flush chunks, or its write-ahead log (WAL) is full or corrupted. It may confirm lines that it keeps only in memory.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-storage-failing.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-not-ready.md
   - alert: LokiCanaryMissingEntries
     expr: increase(loki_canary_missing_entries_total[5m]) > (0) or increase(loki_canary_spot_check_missing_entries_total[5m]) > (0)
     keep_firing_for: 15m
@@ -579,7 +579,7 @@ groups:
     annotations:
       summary: Certificate {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} is not ready.
       description: cert-manager has not issued a valid certificate that matches this resource.{{ with $labels.issuer_name }} Its issuer is {{ . }}.{{ end }}
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-not-ready.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
   - alert: CertificateNotReady
     expr: certmanager_certificate_expiration_timestamp_seconds == 0 and on (cluster, namespace, exported_namespace, name) last_over_time(certmanager_certificate_expiration_timestamp_seconds[1h] offset 15m)
     for: 1m
@@ -590,7 +590,7 @@ groups:
     annotations:
       summary: Certificate {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} has no certificate in its Secret.
       description: The Secret is missing or invalid, and the issuer{{ with $labels.issuer_name }} {{ . }}{{ end }} has not replaced it. New pods that mount the Secret cannot start or cannot serve TLS.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-not-ready.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
   - alert: CertificateRenewalFailing
     expr: time() - (certmanager_certificate_renewal_timestamp_seconds > 0) > 15 * 60 or (x509_cert_not_after - time()) / (x509_cert_not_after - x509_cert_not_before) < (0.25) unless ignoring (component) security:ca_expiry:timestamp_seconds or increase(spire_server_ca_manager_x509_ca_prepare{status!="OK"}[2m]) > 0 or increase(spire_server_svid_rotate{status!="OK"}[2m]) > 0 or increase(spire_agent_agent_svid_rotate{status!="OK"}[2m]) > 0 or (spire_server_ca_manager_x509_ca_prepare{status!="OK"} > 0 unless spire_server_ca_manager_x509_ca_prepare offset 2m or spire_server_svid_rotate{status!="OK"} > 0 unless spire_server_svid_rotate offset 2m or spire_agent_agent_svid_rotate{status!="OK"} > 0 unless spire_agent_agent_svid_rotate offset 2m) unless on (cluster, job, instance) security:target_unobserved:info
     for: 30s

@@ -42,7 +42,7 @@ groups:
     annotations:
       summary: Only one log backend receives the audit log of {{ $labels.vault }}.
       description: A review of the lost window repeats a withdrawal only if two backends or a node's own file have it.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-audit-log-not-redundant.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-audit-log-not-delivered.md
   - alert: VaultAuditLogRaw
     expr: vault_canary_audit_log_raw == 1
     keep_firing_for: 2m

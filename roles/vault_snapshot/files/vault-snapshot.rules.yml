@@ -34,7 +34,7 @@ groups:
     annotations:
       summary: Vault snapshots are not being stored in {{ $labels.destination }}.
       description: The last run on {{ $labels.instance }} stored its snapshot in the required destinations, but not in {{ $labels.destination }}.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-destination-failed.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
   - alert: VaultSnapshotShrinking
     expr: vault_snapshot_last_run_result{result="flagged"} == 1
     keep_firing_for: 1m
@@ -73,7 +73,7 @@ groups:
     annotations:
       summary: The log archive in {{ $labels.destination }} has failed its proof, or has no recent one.
       description: A recovery may get only the data of the last snapshot. The reason is in the journal of custodes-raft-log.service on the leader.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-log-archive-untrusted.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-log-archive-lagging.md
   - alert: VaultStandbySiteLagging
     expr: group by (cluster, vault) (last_over_time(vault_site_active[10m])) unless on (cluster, vault) time() - vault_site_copy_timestamp_seconds <= vault_site_copy_max_age_seconds
     for: 80s
@@ -92,7 +92,7 @@ groups:
     annotations:
       summary: The escrow snapshot of Vault{{ with or $labels.vault $labels.cluster }} cluster {{ . }}{{ end }} is outdated.
       description: The root key or the recovery keys have changed. If the seal key is lost, today's key shares may not recover the newest snapshot. The details are in the journal of custodes-snapshot.service on {{ $labels.instance }}.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-escrow-outdated.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-kit-outdated.md
   - alert: VaultKitOutdated
     expr: vault_snapshot_kit_outdated == 1
     keep_firing_for: 1m
@@ -119,7 +119,7 @@ groups:
     annotations:
       summary: No Vault snapshot has passed a restore test on {{ $labels.instance }} for more than eight days.
       description: Either the tests fail, or custodes-restore-test.timer does not start them. It is unknown whether the recent snapshots can be restored.
-      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-restore-test-stale.md
+      runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-restore-test-failed.md
   - alert: VaultRestoreTestSlow
     expr: max by (cluster) (vault_snapshot_last_restored_duration_seconds and vault_snapshot_last_restored_timestamp_seconds == on (cluster) group_left () max by (cluster) (last_over_time(vault_snapshot_last_restored_timestamp_seconds[26h]))) > (15 * 60)
     keep_firing_for: 10m

@@ -70,7 +70,7 @@ tests:
               description: >-
                 node_exporter is up but exposes no host detection metrics. Either host detection was never installed,
                 its metrics file was removed, or node_exporter does not read the metrics directory.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-missing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
       - {eval_time: 80m, alertname: HostDetectionSilent}
 
   - name: Every run fails; a single failed run does not fire
@@ -212,7 +212,7 @@ tests:
             exp_annotations:
               description: node_exporter is up but exposes no host detection metrics. Either host detection was never installed, its metrics file was
                 removed, or node_exporter does not read the metrics directory.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-missing.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
               summary: Host detection on h exposes no metrics.
 
   - name: An old metrics file after a boot

@@ -21,7 +21,7 @@ tests:
               description: >-
                 Fluent Bit has not stored its own heartbeat record for a minute. If the file system of the queue is full,
                 every new line is lost for all outputs.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-input-stalled.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-full.md
               summary: Fluent Bit on f cannot store new records.
       - {eval_time: 270s, alertname: LogPipelineInputStalled}
 
@@ -40,13 +40,13 @@ tests:
             exp_annotations:
               description: >-
                 At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-queue-filling.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: The primary log queue of f is almost full.
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: quiet}
             exp_annotations:
               description: >-
                 At its size limit, Fluent Bit drops the oldest records. At 16,384 waiting chunks, every output stops.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-queue-filling.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: The log queue of quiet is almost full.
       - {eval_time: 230s, alertname: LogPipelineQueueFilling}
 
@@ -98,13 +98,13 @@ tests:
             exp_annotations:
               description: >-
                 Little space or few inodes are free. If Fluent Bit writes to this file system, it loses lines once the file system is full.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-low.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-full.md
               summary: The file system / of f is almost full.
           - exp_labels: {severity: warning, component: fluent_bit, job: node, instance: "f:9100", host: f, mountpoint: /data}
             exp_annotations:
               description: >-
                 Little space or few inodes are free. If Fluent Bit writes to this file system, it loses lines once the file system is full.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-low.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-disk-full.md
               summary: The file system /data of f is almost full.
       - {eval_time: 210s, alertname: LogPipelineDiskFull}
       - eval_time: 220s

@@ -116,7 +116,7 @@ tests:
           - exp_labels: {severity: critical, component: fluent_bit, job: node, instance: f}
             exp_annotations:
               description: Either the timer deletes the oldest dead letters, or it has not run for ten minutes and the queue can fill the disk.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letter-limit.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letters.md
               summary: The dead-letter queue of f is full, or its limit is not enforced.
       - {eval_time: 29m, alertname: LogPipelineDeadLetterLimit}
       - eval_time: 32m
@@ -125,7 +125,7 @@ tests:
           - exp_labels: {severity: critical, component: fluent_bit, job: node, instance: f}
             exp_annotations:
               description: Either the timer deletes the oldest dead letters, or it has not run for ten minutes and the queue can fill the disk.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letter-limit.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-dead-letters.md
               summary: The dead-letter queue of f is full, or its limit is not enforced.
 
   - name: 'LokiDiscardingSamples: fires when Loki refuses a new stream for the first time'

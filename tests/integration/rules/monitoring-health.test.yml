@@ -817,7 +817,7 @@ tests:
           - exp_labels: {severity: warning, component: vault, job: vault, instance: vault-1}
             exp_annotations:
               description: Reported by the leader, vault-1. If one more node fails, quorum is lost.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-failure-tolerance.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
               summary: Vault cannot tolerate the loss of another voter.
       - eval_time: 390s
         alertname: VaultNoFailureTolerance
@@ -825,7 +825,7 @@ tests:
           - exp_labels: {severity: warning, component: vault, job: vault, instance: vault-1}
             exp_annotations:
               description: Reported by the leader, vault-1. If one more node fails, quorum is lost.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-failure-tolerance.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-autopilot-unhealthy.md
               summary: Vault cannot tolerate the loss of another voter.
       - {eval_time: 400s, alertname: VaultNoFailureTolerance}
 
@@ -1628,7 +1628,7 @@ tests:
             exp_annotations:
               description: The Secret is missing or invalid, and the issuer has not replaced it. New pods that mount the Secret cannot start or cannot
                 serve TLS.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-not-ready.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate app/new has no certificate in its Secret.
       - {eval_time: 19m, alertname: CertificateNotReady}
 

@@ -111,7 +111,7 @@ tests:
               description: >-
                 The last run on vault-1 stored its snapshot in the required destinations, but not in
                 s3://backups/vault.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-destination-failed.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-failed.md
 
   - name: A reinitialized Vault has an almost empty snapshot
     interval: 1m

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from jinja2 import Environment, StrictUndefined
 from markdown_it import MarkdownIt
-from tools.checkout import ROOT, read_galaxy
+from tools.checkout import ROOT, find_runbook_pointers, read_galaxy
 from tools.runbooks.addresses import Addresses
 
 RUNBOOKS = ROOT / "docs" / "runbooks"
@@ -28,10 +28,11 @@ APPENDIX = (
     "guides/kubernetes",
 )
 """Pages that a runbook needs during an incident."""
+POINTERS = find_runbook_pointers()
 PAGES = [
     RUNBOOKS / "README.md",
     *sorted(RUNBOOKS.glob("disasters/*.md"), key=lambda page: (page.stem != "vault-lost", page.stem)),
-    *sorted(RUNBOOKS.glob("alerts/*.md")),
+    *sorted(set(RUNBOOKS.glob("alerts/*.md")) - POINTERS.keys()),
     *(ROOT / "docs" / f"{name}.md" for name in APPENDIX),
 ]
 _MARKDOWN = MarkdownIt("commonmark").enable("table")
@@ -56,6 +57,7 @@ def render_page(page: Path, addresses: Addresses) -> str:
     def link(match: re.Match[str]) -> str:
         name, _separator, anchor = match[1].partition("#")
         target = (page.parent / name).resolve() if name else page
+        target = POINTERS.get(target, target)
         if target in PAGES:
             return f'<a href="#{_get_id(target, anchor)}">{match[2]}</a>'
         return f"{match[2]} <cite>({match[1] if '://' in name else target.relative_to(ROOT)})</cite>"

@@ -17,7 +17,7 @@ RuleFile = Mapping[str, Any]
 GROUPS = ("monitoring-health", "vault-snapshot", "host-detection", "dr-drill", "vault-canary")
 OWN_KEYS = (
     *("threshold", "expr_if_overridden", "needs", "unmet_if", "per", "detection_seconds", "watches", "pods"),
-    *("silent_if", "separate_rule", "is_demanded"),
+    *("silent_if", "separate_rule", "is_demanded", "runbook"),
 )
 """The keys that Prometheus does not know."""
 _RUNBOOKS = "https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts"
@@ -40,7 +40,8 @@ def _complete(declared: Rule) -> Rule:
     if isinstance(rule["expr"], list):
         rule["expr"] = " or ".join(rule["expr"])
     if "alert" in rule:
-        rule["annotations"]["runbook_url"] = f"{_RUNBOOKS}/{name_runbook(rule['alert'])}.md"
+        rule.setdefault("runbook", name_runbook(rule["alert"]))
+        rule["annotations"]["runbook_url"] = f"{_RUNBOOKS}/{rule['runbook']}.md"
     if threshold := rule.get("threshold"):
         number = threshold["default"]
         if threshold["type"] == "duration":
@@ -50,7 +51,7 @@ def _complete(declared: Rule) -> Rule:
 
 
 def name_runbook(alert: str) -> str:
-    """Return the name of an alert's runbook, such as vault-down."""
+    """Return the name of an alert's own page, such as vault-down."""
     return re.sub(r"(?<=.)(?=[A-Z])", "-", alert).lower()
 
 

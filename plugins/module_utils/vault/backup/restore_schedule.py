@@ -60,7 +60,7 @@ def check_schedule(stores: Sequence[Store], newest: Manifest, now: float) -> str
     if now > tests[-1]["overdue_at"]:
         return (
             f"The restore test has stored no result since {format_utc(tests[-1]['ended_at'])}. Follow the runbook "
-            f"vault-restore-test-stale.md. If its host was removed, delete {EVIDENCE}{MANIFEST_SUFFIX} in the store."
+            f"vault-restore-test-failed.md. If its host was removed, delete {EVIDENCE}{MANIFEST_SUFFIX} in the store."
         )
     standing = judge(tests, tests[-1]["snapshot"], now)
     if len(standing.failures) >= REPEATED:

@@ -18,6 +18,7 @@ rules:
   # HostDetectionSilent cannot fire for a host that has no metrics, and absent() does not return the host's label.
   # This rule therefore expects the metrics on every host that runs node_exporter.
   - alert: HostDetectionMissing
+    runbook: host-detection-silent
     expr: up{job="node"} == 1 unless on (cluster, instance) host_detection_last_run_timestamp_seconds
     for: 15m
     keep_firing_for: 1m

@@ -229,6 +229,7 @@ rules:
 
   # The third outage is the fifth change of `up`. The start time reveals restarts between two scrapes.
   - alert: MonitoringTargetFlapping
+    runbook: monitoring-target-down
     expr: >-
       changes(up{job=~
       "prometheus|alertmanager|grafana|vault|fluent-bit|loki|node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"}
@@ -247,6 +248,7 @@ rules:
     threshold: {type: number, default: 3, meaning: outages or restarts in 10 minutes}
 
   - alert: PrometheusDiscoveryFailing
+    runbook: monitoring-target-vanished
     expr: >-
       sum by (cluster, job, instance) (changes(prometheus_sd_refresh_failures_total{job="prometheus"}[15m])
       - resets(prometheus_sd_refresh_failures_total[15m])) >= $threshold
@@ -289,6 +291,7 @@ rules:
     detection_seconds: 20
 
   - alert: PrometheusRuleEvaluationsMissed
+    runbook: prometheus-rule-evaluation-failing
     expr: changes(prometheus_rule_group_iterations_missed_total{job="prometheus"}[10m]) >= $threshold
     for: 10s
     keep_firing_for: 5m
@@ -300,6 +303,7 @@ rules:
     detection_seconds: 60
 
   - alert: PrometheusStorageFailing
+    runbook: prometheus-not-ingesting
     expr: >-
       increase(prometheus_tsdb_wal_writes_failed_total{job="prometheus"}[15m]) > 0
       or increase(prometheus_tsdb_wal_corruptions_total{job="prometheus"}[15m]) > 0
@@ -313,6 +317,7 @@ rules:
 
   # Prometheus compacts every two hours, so a shorter window would resolve the alert between two failures.
   - alert: PrometheusCompactionFailing
+    runbook: prometheus-not-ingesting
     expr: >-
       increase(prometheus_tsdb_compactions_failed_total{job="prometheus"}[3h]) > 0
       or increase(prometheus_tsdb_reloads_failures_total{job="prometheus"}[3h]) > 0
@@ -374,6 +379,7 @@ rules:
     threshold: {type: number, default: 10, meaning: seconds}
 
   - alert: HostClockNotSynchronized
+    runbook: host-clock-skew
     expr: node_timex_sync_status{job="node"} == 0 and node_timex_maxerror_seconds{job="node"} >= 16
     for: 10m
     keep_firing_for: 30s
@@ -386,6 +392,7 @@ rules:
   # No metric names the directories of a service, so the next two rules cover each data file system in the job `node`.
   # One large file would distort the prediction for an hour, so the usage must still be growing.
   - alert: FilesystemFillingUp
+    runbook: filesystem-almost-full
     expr: >-
       (predict_linear(node_filesystem_avail_bytes{job="node"}[1h], $threshold) < 0
       and node_filesystem_avail_bytes < 0.5 * node_filesystem_size_bytes and node_filesystem_avail_bytes < node_filesystem_avail_bytes offset 5m
@@ -638,6 +645,7 @@ rules:
         The leader, {{ $labels.instance }}, has a peer that is dead, sealed or lagging.
 
   - alert: VaultNoFailureTolerance
+    runbook: vault-autopilot-unhealthy
     expr: vault_autopilot_failure_tolerance{job="vault"} < $threshold and on (cluster, namespace, job, instance) security:vault_active:info
     for: 1m
     labels: {severity: warning, component: vault}
@@ -714,6 +722,7 @@ rules:
   # The next two rules compare an output with the input, so they also fire if both outputs lag. Below 12 records a minute, one
   # record in transit would distort the ratio. Retries come in bursts, so the alerts keep firing for five minutes.
   - alert: LogPipelinePrimaryLagging
+    runbook: log-pipeline-retrying
     expr: >-
       (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="primary"}[$window]) > 0)
       < on (cluster, job, instance) group_left () (security:log_records:rate1m > 0.2) * $threshold
@@ -726,6 +735,7 @@ rules:
     threshold: {type: ratio, default: 0.5, meaning: delivered share}
 
   - alert: LogPipelineSecondaryLagging
+    runbook: log-pipeline-retrying
     expr: >-
       (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="secondary"}[$window]) > 0)
       < on (cluster, job, instance) group_left () (security:log_records:rate1m > 0.2) * $threshold
@@ -740,6 +750,7 @@ rules:
   # On a full disk, Fluent Bit discards new records before it counts them. The role fluent_bit adds the input `heartbeat`, whose
   # counter increases every five seconds on a quiet host too.
   - alert: LogPipelineInputStalled
+    runbook: log-pipeline-disk-full
     expr: rate(fluentbit_input_records_total{job="fluent-bit", name="heartbeat"}[$window]) == 0
     for: 20s
     labels: {severity: critical, component: fluent_bit}
@@ -769,6 +780,7 @@ rules:
 
   # Each flush adds a chunk, so a quiet host reaches the limit of 16,384 chunks before the size limit.
   - alert: LogPipelineQueueFilling
+    runbook: log-pipeline-down
     expr: >-
       fluentbit_output_chunk_available_capacity_percent{job="fluent-bit"} < 100 * $threshold
       or fluentbit_storage_fs_chunks{job="fluent-bit"} > 16384 - 16384 * $threshold
@@ -785,6 +797,7 @@ rules:
   # No metric names the directories of Fluent Bit, so the next two rules cover each writable data file system of its host.
   # They match the two jobs on `instance` without the port.
   - alert: LogPipelineDiskLow
+    runbook: log-pipeline-disk-full
     expr: >-
       label_replace((node_filesystem_avail_bytes < $threshold * node_filesystem_size_bytes < 10e9
       or node_filesystem_files_free < 0.05 * node_filesystem_files)
@@ -850,6 +863,7 @@ rules:
 
   # After a boot, the metrics file is old until the timer has run.
   - alert: LogPipelineDeadLetterLimit
+    runbook: log-pipeline-dead-letters
     expr: >-
       time() - log_dead_letters_last_discard_timestamp_seconds < 300
       or time() - log_dead_letters_last_run_timestamp_seconds > 600
@@ -873,6 +887,7 @@ rules:
   # On a quiet route, one failed request would exceed any ratio, so the errors must repeat. A route that ends with Loop is an
   # internal stream, which can end with an error when a component stops.
   - alert: LokiRequestsFailing
+    runbook: loki-not-ready
     expr: >-
       sum by (cluster, namespace, job, route) (rate(loki_request_duration_seconds_count{job="loki", route!~"ready|.*Loop", status_code=~"5..|error"}[$window]))
       / sum by (cluster, namespace, job, route) (rate(loki_request_duration_seconds_count{job="loki"}[$window])) > $threshold
@@ -901,6 +916,7 @@ rules:
     per: [reason, tenant]
 
   - alert: LokiStorageFailing
+    runbook: loki-not-ready
     expr: >-
       changes(loki_ingester_chunks_flush_failures_total{job="loki"}[10m]) - resets(loki_ingester_chunks_flush_failures_total[10m]) >= $threshold
       or increase(loki_ingester_wal_disk_full_failures_total{job="loki"}[10m]) > 0
@@ -927,6 +943,7 @@ rules:
     threshold: {type: number, default: 0, meaning: missing lines in 5 minutes}
 
   - alert: CertificateNotReady
+    runbook: certificate-renewal-failing
     expr: certmanager_certificate_ready_status{condition!="True"} == 1
     for: 1m
     keep_firing_for: 30s
@@ -940,6 +957,7 @@ rules:
   # Without a certificate in the Secret, the expiry and renewal times are 0, and no other alert can fire. A new Certificate has
   # 15 minutes for its first issuance. The match ignores `instance`, which changes when cert-manager restarts.
   - alert: CertificateNotReady
+    runbook: certificate-renewal-failing
     expr: >-
       certmanager_certificate_expiration_timestamp_seconds == 0
       and on (cluster, namespace, exported_namespace, name) last_over_time(certmanager_certificate_expiration_timestamp_seconds[1h] offset 15m)

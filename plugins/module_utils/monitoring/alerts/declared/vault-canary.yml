@@ -57,6 +57,7 @@ rules:
     per: [vault]
 
   - alert: VaultAuditLogNotRedundant
+    runbook: vault-audit-log-not-delivered
     expr: sum by (cluster, vault) (max by (cluster, vault, backend) (vault_canary_audit_delivered)) == 1
     keep_firing_for: 2m
     labels: {severity: warning}

@@ -61,6 +61,7 @@ rules:
         kept.
 
   - alert: VaultSnapshotDestinationFailed
+    runbook: vault-snapshot-failed
     expr: >-
       vault_snapshot_destination_success == 0
       unless on (cluster, instance, vault) vault_snapshot_last_run_result{result="failed"} == 1
@@ -139,6 +140,7 @@ rules:
 
   # The archive proves itself daily.
   - alert: VaultLogArchiveUntrusted
+    runbook: vault-log-archive-lagging
     expr: >-
       min by (cluster, vault, destination) (vault_snapshot_log_trusted) == 0
       or time() - max by (cluster, vault, destination) (vault_snapshot_log_last_proof_timestamp_seconds) > $threshold
@@ -169,6 +171,7 @@ rules:
     per: [vault]
 
   - alert: VaultEscrowOutdated
+    runbook: vault-kit-outdated
     expr: vault_snapshot_escrow_outdated == 1
     keep_firing_for: 1m
     labels: {severity: warning}
@@ -202,6 +205,7 @@ rules:
 
   # The limit allows a weekly test.
   - alert: VaultRestoreTestStale
+    runbook: vault-restore-test-failed
     expr: time() - last_over_time(vault_snapshot_last_restored_timestamp_seconds[10m]) > $threshold
     for: 10m
     labels: {severity: warning}
