@@ -24,15 +24,15 @@
       custodes.security_dr._monitoring_assessment:
         step: choose_host
         settings:
-          hosts: "{{ query('ansible.builtin.inventory_hostnames', __monitoring_pattern) | select('in', ansible_play_hosts) | list }}"
+          hosts: "{{ query('ansible.builtin.inventory_hostnames', *__monitoring_patterns) | select('in', ansible_play_hosts) | list }}"
       delegate_to: localhost
       run_once: true # noqa: run-once[task]
       register: __monitoring_assessor
       vars:
-        __monitoring_pattern: "{{ [monitoring_hosts | default(groups.prometheus) | default('!all', true)] | flatten | join(',') }}"
+        __monitoring_patterns: "{{ monitoring_hosts | default(groups.prometheus) | default('!all', true) | custodes.security_dr._hosts }}"
 
 - name: Assess the monitoring
-  hosts: "{{ hostvars['localhost'].__monitoring_assessor.host | default('localhost') }}"
+  hosts: "{{ hostvars['localhost'].__monitoring_assessor.host | default('localhost') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:

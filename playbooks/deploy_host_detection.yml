@@ -30,7 +30,7 @@
       tags: always
 
 - name: Accept findings
-  hosts: "{{ __host_detection_pattern if host_detection_accept is defined else '!all' }}"
+  hosts: "{{ (__host_detection_pattern if host_detection_accept is defined else '!all') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars: &shared
@@ -65,7 +65,7 @@
       run_once: true # noqa: run-once[task]
 
 - name: Check the hosts
-  hosts: "{{ '!all' if host_detection_accept is defined else __host_detection_pattern }}"
+  hosts: "{{ ('!all' if host_detection_accept is defined else __host_detection_pattern) | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars: *shared
@@ -97,7 +97,9 @@
       run_once: true # noqa: run-once[task]
 
 - name: Deploy host detection
-  hosts: "{{ '!all' if host_detection_accept is defined else hostvars['localhost']['__host_detection_plays'].deploy | default(__host_detection_pattern) }}"
+  hosts: >-
+    {{ ('!all' if host_detection_accept is defined else hostvars['localhost']['__host_detection_plays'].deploy | default(__host_detection_pattern))
+    | custodes.security_dr._hosts }}
   vars: *shared
   strategy: ansible.builtin.linear
   serial: "{{ host_detection_batches | default([1, '10%', '25%']) }}"
@@ -130,7 +132,7 @@
       when: inventory_hostname in __host_detection_summary.reasons
 
 - name: Report the hosts that were unreachable or broken from the start
-  hosts: "{{ hostvars['localhost']['__host_detection_plays'].report | default('!all') }}"
+  hosts: "{{ hostvars['localhost']['__host_detection_plays'].report | default('!all') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:

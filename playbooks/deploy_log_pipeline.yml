@@ -40,9 +40,9 @@
 - name: Deploy the log pipeline
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: >-
-    {{ 'localhost' if fluent_bit_manifest | default(hostvars['localhost'].fluent_bit_manifest) | default('')
+    {{ ('localhost' if fluent_bit_manifest | default(hostvars['localhost'].fluent_bit_manifest) | default('')
     or fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('')
-    else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}
+    else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all')) | custodes.security_dr._hosts }}
   strategy: ansible.builtin.linear
   become: "{{ not fluent_bit_manifest | default('') and not fluent_bit_kubernetes | default('') }}"
   vars:

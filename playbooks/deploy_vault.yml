@@ -39,7 +39,9 @@
 
 # With one site, the next two plays have no hosts.
 - name: Plan the deployment of two sites
-  hosts: "{{ hostvars['localhost'].vault_server_group | default('vault_site_b:vault') if hostvars['localhost'].__vault_sites is defined else '!all' }}"
+  hosts: >-
+    {{ (hostvars['localhost'].vault_server_group | default('vault_site_b:vault') if hostvars['localhost'].__vault_sites is defined else '!all')
+    | custodes.security_dr._hosts }}
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
@@ -59,7 +61,7 @@
 
 # An upgrade reaches the followers before their leader.
 - name: Deploy the standby site
-  hosts: "{{ hostvars['localhost'].__deploy_standby | default('!all') }}"
+  hosts: "{{ hostvars['localhost'].__deploy_standby | default('!all') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -70,7 +72,9 @@
         name: custodes.security_dr.vault_server
 
 - name: Deploy Vault
-  hosts: "{{ hostvars['localhost'].__deploy_active | default(vault_server_group) | default(hostvars['localhost'].vault_server_group) | default('vault') }}"
+  hosts: >-
+    {{ hostvars['localhost'].__deploy_active | default(vault_server_group) | default(hostvars['localhost'].vault_server_group) | default('vault')
+    | custodes.security_dr._hosts }}
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

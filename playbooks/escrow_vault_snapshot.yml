@@ -63,7 +63,7 @@
 
 - name: Create the escrow snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost') }}"
+  hosts: "{{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:

@@ -26,8 +26,8 @@
     __vault_protect_hosts:
       nodes: "{{ __vault_protect_groups | map('extract', groups) | flatten }}"
       agents: >-
-        {{ q('ansible.builtin.inventory_hostnames', [hostvars['localhost'].vault_snapshot_hosts | default(__vault_protect_groups)] | flatten
-        | join(',') or '!all') if __vault_protect_groups else [] }}
+        {{ q('ansible.builtin.inventory_hostnames', hostvars['localhost'].vault_snapshot_hosts | default(__vault_protect_groups)
+        | custodes.security_dr._hosts | join(',') or '!all') if __vault_protect_groups else [] }}
       testers: "{{ groups['vault_restore_test'] | default([]) }}"
     __vault_protect_options: "{{ __vault_protect_hosts | combine(dict(facts='__vault_snapshot_inspection', sites=__vault_protect_sites)) }}"
     __vault_protect_first: "{{ __vault_protect_hosts.nodes | first | default('localhost') }}"
@@ -91,7 +91,9 @@
       run_once: "{{ not __vault_protect_ends | bool }}" # noqa: run-once[task]
 
 - name: Install the agents
-  hosts: "{{ __vault_protect_plan.hosts | list if __vault_protect_plan.continues | default(false) and __vault_protect_plan.hosts else '!all' }}"
+  hosts: >-
+    {{ (__vault_protect_plan.hosts | list if __vault_protect_plan.continues | default(false) and __vault_protect_plan.hosts else '!all')
+    | custodes.security_dr._hosts }}
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
@@ -150,7 +152,9 @@
               If the plan has issued a secret ID, then replace your copies of the kit.
 
 - name: Save the servers, so that the kit can rebuild them
-  hosts: "{{ ['localhost'] + __vault_protect_saved if __vault_protect_plan.continues | default(false) and __vault_protect_saved else '!all' }}"
+  hosts: >-
+    {{ (['localhost'] + __vault_protect_saved if __vault_protect_plan.continues | default(false) and __vault_protect_saved else '!all')
+    | custodes.security_dr._hosts }}
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:

@@ -27,8 +27,8 @@
 - name: Verify log delivery
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: >-
-    {{ 'localhost' if fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('')
-    else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}
+    {{ ('localhost' if fluent_bit_kubernetes | default(hostvars['localhost'].fluent_bit_kubernetes) | default('')
+    else log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all')) | custodes.security_dr._hosts }}
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -48,8 +48,8 @@
 - name: Refill the backends that lack lines
   # A syntax check has no hostvars.
   hosts: >-
-    {{ (hostvars is defined and groups['all'] | map('extract', hostvars) | selectattr('__log_proof_verdict.needs_refill', 'defined')
-    | map(attribute='inventory_hostname') | list) or '!all' }}
+    {{ ((hostvars is defined and groups['all'] | map('extract', hostvars) | selectattr('__log_proof_verdict.needs_refill', 'defined')
+    | map(attribute='inventory_hostname') | list) or '!all') | custodes.security_dr._hosts }}
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

@@ -127,7 +127,7 @@
       no_log: true
 
 - name: Check what the operator must bring
-  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') }}"
+  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
@@ -171,7 +171,7 @@
       when: hostvars['localhost'].__vault_sites is defined
 
 - name: Install Vault on the bare hosts
-  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') }}"
+  hosts: "{{ hostvars['localhost'].__vault_sites.group | default('vault') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

@@ -54,7 +54,7 @@
 
 # plugins/module_utils/vault/recovery/restore/decide.py decides what each step does. The steps run on the first host, localhost.
 - name: Recover Vault
-  hosts: "{{ ['localhost'] + [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list }}"
+  hosts: "{{ (['localhost'] + [hostvars['localhost'].__vault_sites.group | default('vault')] | select('in', groups) | list) | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:

@@ -40,7 +40,7 @@
 
 - name: Restore single objects from a snapshot
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ vault_secrets_host | default(hostvars['localhost'].vault_secrets_host) | default('localhost') }}"
+  hosts: "{{ vault_secrets_host | default(hostvars['localhost'].vault_secrets_host) | default('localhost') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:

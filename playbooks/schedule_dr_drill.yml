@@ -23,7 +23,7 @@
 
 - name: Schedule the weekly rehearsal
   # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
-  hosts: "{{ dr_drill_schedule_hosts | default(hostvars['localhost'].dr_drill_schedule_hosts) | default('dr_drill_controller') }}"
+  hosts: "{{ dr_drill_schedule_hosts | default(hostvars['localhost'].dr_drill_schedule_hosts) | default('dr_drill_controller') | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

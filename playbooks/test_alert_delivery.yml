@@ -36,7 +36,7 @@
       tags: always
 
 - name: Test the delivery from each Alertmanager
-  hosts: "{{ __alert_delivery_hosts }}"
+  hosts: "{{ __alert_delivery_hosts | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:

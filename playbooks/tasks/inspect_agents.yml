@@ -11,5 +11,6 @@
   ignore_errors: true
   ignore_unreachable: true
   vars:
-    __assess_backup_hosts: "{{ q('ansible.builtin.inventory_hostnames', [vault_snapshot_hosts | default([])] | flatten | join(',') or '!all') }}"
+    __assess_backup_hosts: >-
+      {{ q('ansible.builtin.inventory_hostnames', vault_snapshot_hosts | default([]) | custodes.security_dr._hosts | join(',') or '!all') }}
   when: group_names | intersect(['vault', 'vault_site_b']) | length > 0 or inventory_hostname in __assess_backup_hosts

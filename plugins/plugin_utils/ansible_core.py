@@ -180,7 +180,8 @@ def evaluate(templar: template.Templar, expression: str, **texts: str) -> Any:
 
 def match_hosts(templar: template.Templar, pattern: str) -> list[str]:
     """Return the matching hosts of the whole inventory. Only this lookup is a public interface to host patterns."""
-    return list(evaluate(templar, "q('ansible.builtin.inventory_hostnames', pattern)", pattern=pattern))
+    expression = "q('ansible.builtin.inventory_hostnames', *pattern | custodes.security_dr._hosts)"
+    return list(evaluate(templar, expression, pattern=pattern))
 
 
 def can_read_results() -> bool:

@@ -99,7 +99,7 @@ def test_inventory_with_a_byte_order_mark_is_named_as_the_cause(tmp_path: Path) 
     inventory.write_text("[vault]\nvault-1\n", encoding="utf-8-sig")
     finished = Playbook({}, tmp_path / "run", inventory, str(ROOT / "playbooks/recover_vault.yml")).run()
     assert finished.rc != 0
-    assert "[WARNING]: Ansible misreads" in finished.flat_output
+    assert "Ansible misreads" in finished.flat_output
     assert f"has no hosts. Ansible misreads the inventory {inventory}: line 1 begins with a" in finished.flat_output
 
 
@@ -143,3 +143,12 @@ def test_listing_fails_if_its_directory_does_not_exist(tmp_path: Path) -> None:
     variables = {"vault_recovery_snapshot": f"{tmp_path}/typo/"}
     finished = Playbook(variables, tmp_path / "run", None, "playbooks/list_vault_snapshots.yml").run()
     assert "typo/ is not a directory that you can open" in finished.flat_output, finished.output
+
+
+@pytest.mark.parametrize("name", ["Web Server 1", "web:prod"])
+def test_a_name_is_no_pattern(tmp_path, name):
+    selection = json.dumps({"host_detection_hosts": name})
+    rc, output = run(tmp_path, "playbooks/assess_hosts.yml", "-e", selection, others=(name, "Web", "web", "prod"))
+    assessment = json.loads((tmp_path / "host-assessment.json").read_text())
+    assert (rc, [host["name"] for host in assessment["hosts"]]) == (0, [name]), output
+    assert "No host of the inventory" not in output

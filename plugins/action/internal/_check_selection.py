@@ -83,10 +83,10 @@ class ActionModule(Action):
         ignored.update(iter_unused(playbook, of_controller, of_hosts))
         risks = [Risk(f"ignored:{name}", message) for name, message in ignored.items()]
         risks += [Risk("cut_value", message) for message in cut_values]
-        if refusal := find_refusal(needs, selection):
-            run_state.report(*(Note(risk.text) for risk in risks))
-            return {"failed": True, "msg": refusal}
         risks += [Risk("misread_inventory", message) for message in problems]
+        if refusal := find_refusal(needs, selection):
+            run_state.report(*(Note(risk.text) for risk in risks if risk.text not in refusal))
+            return {"failed": True, "msg": refusal}
         run_state.begin_job()
         run_state.report(*map(Note, [*iter_conflicts(playbook, of_controller), *_check_kit(playbook, variables)]))
         if registry.playbooks[playbook].only_reads:

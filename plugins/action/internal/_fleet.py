@@ -15,6 +15,7 @@ from typing import Any
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.host.user import user_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.patterns import protect_names
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import (
     acceptance,
     answers,
@@ -70,9 +71,10 @@ class ActionModule(Action):
         pattern = settings.hosts if isinstance(settings.hosts, str) else ",".join(settings.hosts)
         limit = self._variables.get("ansible_limit") or ""
         inventory = to_plain(self._variables["ansible_inventory_sources"])
-        patterns = [settings.hosts] if isinstance(settings.hosts, str) else settings.hosts
+        known = to_plain(self._variables["groups"]["all"])
+        patterns = protect_names([settings.hosts] if isinstance(settings.hosts, str) else settings.hosts, known)
         incomplete = [
-            *selection.find_unread_sources(inventory, to_plain(self._variables["groups"]["all"])),
+            *selection.find_unread_sources(inventory, known),
             *selection.find_empty_patterns([*patterns, limit], partial(match_hosts, self._templar)),
         ]
         scope = f"{pattern}, limited to {limit}" if limit else pattern

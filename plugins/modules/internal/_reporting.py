@@ -30,7 +30,7 @@ attributes:
 EXAMPLES = r"""
 - name: List a store, and keep the notes for the end of the run
   custodes.security_dr.vault_snapshot_store_info:
-    store: /var/backups/vault
+    stores: [/var/backups/vault]
 """
 
 RETURN = r"""

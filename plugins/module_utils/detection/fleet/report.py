@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ...base.playbooks.patterns import format_limit, name_exactly
 from ...report.model import Evidence, Fix, Level, Notice, Report, Row, Scale, Section, Verdict
 from .rollout import CANNOT_NOTIFY, name_hosts
 from .view import BLIND, CLEAN, FINDINGS
@@ -149,9 +150,9 @@ def _list_blind(hosts: Sequence[Record], deploy: str, inventory: Sequence[str]) 
             blind[kinds, details, reasons[0]["fix"]].append(host["name"])
     rows = []
     for (kinds, details, advice), names in blind.items():
-        ansible = shlex.join(["ansible", *_list_options(inventory), names[0]])
+        ansible = shlex.join(["ansible", *_list_options(inventory), name_exactly(names[0])])
         # An installation trusts its hosts, so it must reach no others. The last --limit counts.
-        limited = f"{deploy} --limit {shlex.quote(','.join(names))}"
+        limited = f"{deploy} --limit {shlex.quote(format_limit(names))}"
         fix = _build_fix(advice.replace("ansible HOST", ansible), limited)
         rows.append(Row(name_hosts(names), SCALE.get(BLIND), Evidence(details), fix, kinds, members=names))
     # One changed scanner matters more than a site that is switched off.

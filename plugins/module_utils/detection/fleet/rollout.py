@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
@@ -14,6 +15,7 @@ from typing import Any, NamedTuple, Optional
 from ...base.disk.files import explain, new_file, read_json, write_json
 from ...base.disk.paths import make_directory
 from ...base.errors import FileError
+from ...base.playbooks.patterns import name_exactly
 from ...base.renamed import REPORTS, with_earlier_keys
 from ...base.text import escape_line
 from ...base.untrusted import DataError, check_types
@@ -154,7 +156,7 @@ def _describe_files(directory: Path, earlier: Hosts, *, is_finished: bool) -> li
     if earlier:
         lines.append(f"It also has {_count_hosts(len(earlier))} of earlier runs. Findings: {_count_findings(earlier)}.")
     if not is_finished:
-        lines.append(f"To continue, add: --limit @{directory / UNFINISHED}")
+        lines.append(f"To continue, add: --limit {shlex.quote(f'@{directory / UNFINISHED}')}")
     return lines
 
 
@@ -198,7 +200,7 @@ def _write(directory: Path, hosts: Hosts, earlier: Hosts, unfinished: Iterable[s
     updated = now.strftime("%Y-%m-%dT%H:%M:%SZ")
     write_json(directory / SUMMARY, {"version": SUMMARY_FORMAT, "updated": updated, "hosts": {**earlier, **hosts}})
     with new_file(directory / UNFINISHED) as file:
-        file.write("".join(f"{host}\n" for host in unfinished).encode())
+        file.write("".join(f"{name_exactly(host)}\n" for host in unfinished).encode())
 
 
 def _rank(entry: Mapping[str, Any]) -> tuple[int, ...]:
