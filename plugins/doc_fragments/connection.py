@@ -18,6 +18,7 @@ options:
       - Address of a Vault node, with scheme and port. A path such as C(/ui) or C(/v1) is ignored, and a path prefix
         of a reverse proxy is kept.
       - If not set, the module tries E(BAO_ADDR), then E(VAULT_ADDR), then E(VAULT_AGENT_ADDR).
+      - The token, the certificates and the namespace come only from variables with the prefix of that address.
     type: str
   ca_cert:
     description:

@@ -132,7 +132,7 @@ def main() -> None:
         has_token_option = any(options[name] is not None for name in ("token", "token_path", "token_file"))
         if options["auth_method"] == "token" and (needs_login or has_token_option):
             for client in clients:
-                client.token = auth.find_token(options, os.environ)
+                client.token = auth.find_token(options, os.environ, client)
         elif needs_login:
             wait_for(clients, "serving", timeout)
             with module.session(options["nodes"][0]) as session:

@@ -139,14 +139,15 @@ class ActionModule(Action):
         return saved
 
     def _connect(self, url: str, trusted: str) -> VaultClient:
-        typed = (self._get(_ANSWER) or {}).get("user_input")
-        token = find_token({"token": self._get("vault_recovery_pki_token") or typed or None}, os.environ)
-        if not token:
-            raise TlsError(f"Cannot get a certificate without a token. Set vault_recovery_pki_token. {_ALTERNATIVE}")
         options = {name: self._get(f"vault_recovery_{name}") for name in ("tls_server_name", "resolve")}
         allow_ssh(self._variables)
         Route.detour.assign(url, self._variables["inventory_hostname"])
-        return VaultClient(Connection.from_options({**options, "ca_cert": _save(trusted)}, url), token)
+        client = VaultClient(Connection.from_options({**options, "ca_cert": _save(trusted)}, url))
+        given = self._get("vault_recovery_pki_token") or (self._get(_ANSWER) or {}).get("user_input")
+        client.token = find_token({"token": given or None}, os.environ, client)
+        if not client.token:
+            raise TlsError(f"Cannot get a certificate without a token. Set vault_recovery_pki_token. {_ALTERNATIVE}")
+        return client
 
     def _call_node(self, **options: Any) -> Result:
         options["url"] = normalize_address(self._get("vault_api_addr") or "")

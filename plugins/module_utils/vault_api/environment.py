@@ -20,6 +20,7 @@ from ..base.errors import FileError
 from ..base.text_files import decode_certificates, select_certificates
 from ..net.proxies import find_variable, is_direct
 from ..net.tls import collect_certificates, keep_copy
+from .families import describe_other_family, select_family
 from .products import read_variable, variable_names
 
 CLIENT_PAIR = ("cert_auth_public_key", "cert_auth_private_key")
@@ -51,6 +52,7 @@ _UNSUPPORTED = {
 
 def list_set(environ: Mapping[str, str], suffixes: Iterable[str]) -> list[str]:
     """Return the full names of the variables that have a value."""
+    environ = select_family(environ)
     present = [suffix for suffix in suffixes if read_variable(environ, suffix)]
     return [next(filter(environ.get, variable_names(suffix))) for suffix in present]
 
@@ -106,7 +108,8 @@ def find_proxy_variable(environ: Mapping[str, str], url: str) -> str:
 
 def describe_unused(environ: Mapping[str, str], *, is_connected: bool) -> str:
     """Return a sentence, after a blank, for each variable that the commands would have used for a failed request."""
-    text = ""
+    text = describe_other_family(environ)
+    environ = select_family(environ)
     for suffix, advice in (_UNSUPPORTED_IN_REQUESTS if is_connected else _UNSUPPORTED).items():
         for name in list_set(environ, [suffix]):
             if environ[name].lower() not in ("0", "f", "false"):

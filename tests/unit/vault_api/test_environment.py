@@ -12,7 +12,9 @@ import subprocess
 import sys
 import threading
 import urllib.request
+from contextlib import nullcontext
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 import requests
@@ -256,3 +258,38 @@ def test_simulated_macos_reads_a_pipe_without_proc(monkeypatch):
     monkeypatch.setattr(input_files, "_is_in_proc", lambda _directory: False)
     with subprocess.Popen(["echo", "piped"], stdout=subprocess.PIPE) as process:
         assert files.read_secret(f"/dev/fd/{process.stdout.fileno()}") == "piped"
+
+
+def test_the_token_of_openbao_does_not_go_to_the_address_of_vault(listener, shell):
+    shell.update(VAULT_CACERT="root.pem", VAULT_TOKEN="of-vault", BAO_TOKEN="of-bao", BAO_CACERT="other.pem")
+    assert look_up() == "of-vault"
+
+
+@pytest.mark.parametrize(
+    ("variables", "token"),
+    [
+        ({"VAULT_ADDR": "https://a", "BAO_TOKEN": "b"}, "saved"),
+        ({"BAO_ADDR": "https://b", "VAULT_TOKEN": "v"}, "saved"),
+        ({"BAO_ADDR": "https://b", "VAULT_ADDR": "https://a", "VAULT_TOKEN": "v", "BAO_TOKEN": "b"}, "b"),
+        ({"BAO_ADDR": "https://a/", "VAULT_ADDR": "https://a", "VAULT_TOKEN": "v"}, "v"),
+        ({"BAO_ADDR": "", "BAO_TOKEN": "b", "VAULT_ADDR": "https://a", "VAULT_TOKEN": "v"}, "v"),
+    ],
+)
+def test_the_family_of_the_address_gives_the_token(shell, variables, token):
+    assert auth.find_token({}, {**shell, **variables}) == token
+
+
+@pytest.mark.parametrize("address", [{}, {"BAO_ADDR": "https://b"}, {"VAULT_ADDR": "https://a"}])
+@pytest.mark.parametrize(("health", "token"), [({"enterprise": False}, "v"), ({"version": "2.6.2"}, "b"), ({}, None)])
+def test_a_node_of_the_inventory_gets_the_token_of_its_product(shell, address, health, token):
+    node = Mock(connection=Mock(url="https://node"), status=Mock(return_value=(200, health)), token=None)
+    with nullcontext() if token else pytest.raises(VaultError, match="No token was sent"):
+        auth.authenticate(node, {}, {**shell, **address, "VAULT_TOKEN": "v", "BAO_TOKEN": "b"})
+    assert node.token == token
+
+
+def test_a_missing_token_names_the_one_of_the_other_family(listener, shell, tmp_path):
+    (tmp_path / ".vault-token").unlink()
+    shell.update(VAULT_CACERT="root.pem", BAO_TOKEN="of-bao")
+    with pytest.raises(VaultError, match="never mixed: BAO_TOKEN"):
+        look_up()

@@ -18,11 +18,10 @@ from ...base.hiding.secret_values import clean_secrets
 from ...settings.declaration import Options
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
-from ...vault_api.environment import read_option
+from ...vault_api.environment import list_set, read_option
 from ...vault_api.login import auth
 from ...vault_api.nodes.health import read_health
 from ...vault_api.own_objects import RECOVERY, SNAPSHOT
-from ...vault_api.products import read_variable
 from ..kit.store_access import find_exported_key
 from ..stores.credentials import CREDENTIALS, drop_credentials
 from ..stores.spec import StoreSpec
@@ -74,7 +73,7 @@ def connect_from_kit(
 
 
 def _choose_login(given: Options, kit: Mapping[str, Any], environ: Mapping[str, str]) -> Options:
-    if any(map(given.get, _LOGIN_OPTIONS)) or read_variable(environ, "TOKEN"):
+    if any(map(given.get, _LOGIN_OPTIONS)) or list_set(environ, ["TOKEN"]):
         return {}
     spare, of_pods, of_recovery = map(kit.get, KIT_LOGINS)
     if of_backup := spare or of_pods:

@@ -10,6 +10,7 @@ import os
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from typing import Any, Optional
 
 from ...base.disk.files import explain, read_secret
@@ -22,7 +23,8 @@ from ...net.aws_mfa import refuse_mfa_prompt
 from ...net.proxies import ignore_system_proxies
 from ..client import VaultClient, check_token, encode_path
 from ..connection import Connection
-from ..products import read_variable
+from ..families import describe_other_family, select_family, select_family_of
+from ..products import detect_product, read_variable
 from .refusals import explain_login, explaining_denials
 from .shell_token import ask_token_helper, locate_token_file
 
@@ -158,11 +160,15 @@ def with_token(options: Options, answer: Optional[str]) -> dict[str, Any]:
     return {**options, "auth_method": "token", **({"token": token} if token else {})}
 
 
-def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str]:
+def find_token(options: Options, environment: Mapping[str, str], server: Optional[VaultClient] = None) -> Optional[str]:
     """Return the token of the options, or else the token that the command `vault` would use, or None.
+
+    Args:
+        server: the receiver of the token. Only a caller that sends no token may omit it.
 
     Raises:
         VaultConfigError: an option is set but empty, or the specified token file cannot be read.
+        VaultError: the shell has variables of both products, and the server does not respond.
     """
     for option in ("token", "token_path", "token_file"):
         if options.get(option) is not None and not clean_secret(str(options[option])):
@@ -173,12 +179,21 @@ def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str
     if options.get("token_path") or options.get("token_file"):
         directory = options.get("token_path") or os.path.expanduser("~")
         return _read_secret(os.path.join(directory, name), "the token file")
+    if server is None:
+        environment = select_family(environment)
+    else:
+        environment = select_family_of(environment, server.connection.url, partial(_read_product, server))
     if token := clean_secret(read_variable(environment, "TOKEN") or ""):
         return token
     if token := ask_token_helper(environment, options.get("url")):
         return token
     default = locate_token_file(environment)
     return _read_secret(default, "the token file") if os.path.exists(default) else None
+
+
+def _read_product(server: VaultClient) -> Optional[str]:
+    health = server.status("sys/health")[1]
+    return detect_product(str(health.get("version") or ""), health)
 
 
 def _read_secret(path: str, label: str) -> str:
@@ -196,16 +211,20 @@ def validate(options: Options, environment: Mapping[str, str], required: bool = 
     method = options.get("auth_method") or "token"
     if method == "token":
         if required and find_token(options, environment) is None:
-            raise VaultConfigError(
-                "Cannot log in to Vault: no token found. The module checked the options token, token_path and "
-                "token_file, the variables BAO_TOKEN and VAULT_TOKEN, the token helper, and ~/.vault-token (or "
-                "BAO_TOKEN_PATH). For the token of a Vault Agent (VAULT_AGENT_ADDR), set token_file to its sink. "
-                "Log in with 'vault login' or 'bao login', or choose another auth_method."
-            )
+            raise _make_no_token_error(environment)
         return
     missing = [name for name in METHODS[method][0] if not options.get(name)]
     if missing:
         raise VaultConfigError(f"auth_method {method} needs {' and '.join(missing)}.")
+
+
+def _make_no_token_error(environment: Mapping[str, str]) -> VaultConfigError:
+    return VaultConfigError(
+        "Cannot log in to Vault: no token found. The module checked the options token, token_path and "
+        "token_file, the variable BAO_TOKEN or VAULT_TOKEN, the token helper, and ~/.vault-token (or "
+        "BAO_TOKEN_PATH). For the token of a Vault Agent (VAULT_AGENT_ADDR), set token_file to its sink. "
+        f"Log in with 'vault login' or 'bao login', or choose another auth_method.{describe_other_family(environment)}"
+    )
 
 
 _SINGLE_LINE = ("mount_point", "namespace", "username", "region", "aws_access_key", "aws_iam_server_id")
@@ -244,10 +263,13 @@ def authenticate(client: VaultClient, options: Options, environment: Mapping[str
         VaultError: the request failed for another reason.
     """
     options = clean_secrets(options)
-    validate(options, environment)
+    validate(options, environment, required=False)
     method = options.get("auth_method") or "token"
     if method == "token":
-        client.token = find_token(options, environment)
+        token = find_token(options, environment, client)
+        if token is None:
+            raise _make_no_token_error(environment)
+        client.token = token
         return
     try:
         _log_in(client, method, options)

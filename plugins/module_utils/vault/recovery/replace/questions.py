@@ -72,7 +72,8 @@ def list_for_secrets(context: Context) -> list[Question]:
 
 def get_token(context: Context) -> str:
     """Return the operator's token. Raises CustodesError."""
-    token = find_token({"token": context.settings.typed.get(_TOKEN) or None, "url": context.nodes[0]}, os.environ)
+    options = {"token": context.settings.typed.get(_TOKEN) or None, "url": context.nodes[0]}
+    token = find_token(options, os.environ, context.client(context.nodes[0]))
     if not token:
         raise RecoveryError(
             f"Cannot replace a node without a token that may update {describe_permissions(context)}, because the "
