@@ -29,3 +29,6 @@
   ansible.builtin.import_playbook: plays/_replace_root.yml
   vars:
     __ca_rotation_is_recovery: true
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -30,3 +30,6 @@
   ansible.builtin.import_playbook: plays/_replace_root.yml
   vars:
     __ca_rotation_is_recovery: false
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -53,7 +53,8 @@ options:
         read all roles. A root that was renewed with the same key and subject is not revoked, because both roots share
         one CRL. It loses the usage C(issuing-certificates) instead.
       - Revocation also fails if an intermediate below the issuer can still issue, in any mount or namespace, or if the
-        token cannot read C(sys/mounts). The module warns about other namespaces that it cannot read.
+        token cannot read C(sys/mounts). If it cannot read another namespace or trace an issuer to its root,
+        revocation needs V(unseen_intermediates) in the variable C(custodes_accept_risks).
       - In SPIRE, V(prepared) fails while workloads trust the old authority, because SPIRE could no longer revoke it.
         V(active) waits until every agent has renewed its SVID, and then activates the prepared authority.
       - In SPIRE, V(retired) taints the old authority, waits until every agent has renewed its SVID and no workload has
@@ -141,6 +142,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+remarks:
+  description: The open points and the notes, each with C(kind), C(text), C(advice) and C(command).
+  returned: when there is one
+  type: list
+  elements: dict
+  sample: [{kind: note, text: The module does not wait for agents with an expired SVID., advice: "", command: ""}]
 issuer:
   description: The issuer, with the same fields as in M(custodes.security_dr.ca_issuer_info). Null if it does not exist.
   returned: success
@@ -170,6 +177,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.certifica
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.providers import open_authority
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire import normalize_id
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.spire_clients import format_names
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 
 
 def main() -> None:
@@ -219,10 +227,11 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
         if options["provider"] == "spire":
             key = key and normalize_id(key)
             if ca.expired_agents:
-                module.warn(
+                text = (
                     f"The module does not wait for agents with an expired SVID: {format_names(ca.expired_agents)}. "
                     "They may need the current bundle before they can attest again."
                 )
+                module.report(Note(text))
         found = [issuer for issuer in ca.describe_issuers() if key and key in (issuer["id"], issuer["name"])]
     return {"changed": changed, "issuer": found[0] if found else None}
 

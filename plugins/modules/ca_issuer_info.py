@@ -52,6 +52,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+remarks:
+  description: The open points and the notes, each with C(kind), C(text), C(advice) and C(command).
+  returned: when there is one
+  type: list
+  elements: dict
+  sample: [{kind: note, text: Cannot read the issuer., advice: "", command: ""}]
 issuers:
   description:
     - The roots and issuers.
@@ -61,8 +67,8 @@ issuers:
       V(old) for the previous SPIRE authority.
     - C(certificate) and its fields are null if the SPIRE bundle does not contain the certificate.
     - If a certificate is invalid, C(certificate) and its fields are null, C(error) contains the reason, and the module
-      warns. For step-ca and SPIRE, C(id) is then empty, because the module gets the ID from the certificate. C(state)
-      can be V(unknown) if the module cannot read a Vault issuer.
+      adds a note. For step-ca and SPIRE, C(id) is then empty, because the module gets the ID from the certificate.
+      C(state) can be V(unknown) if the module cannot read a Vault issuer.
   returned: success
   type: list
   elements: dict
@@ -90,6 +96,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.certificates import CRYPTOGRAPHY_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.providers import open_authority
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 
 
 def main() -> None:
@@ -113,7 +120,7 @@ def main() -> None:
             issuers = ca.describe_issuers()
         for issuer in issuers:
             if issuer["error"]:
-                module.warn(f"Cannot read the issuer {issuer['id'] or 'without an ID'}: {issuer['error']}")
+                module.report(Note(f"Cannot read the issuer {issuer['id'] or 'without an ID'}: {issuer['error']}"))
         return {"changed": False, "issuers": issuers}
 
     module.run(action)

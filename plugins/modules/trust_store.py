@@ -100,6 +100,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+remarks:
+  description: The open points, which fail the task. Each has C(kind), C(text), C(advice) and C(command).
+  returned: when there is one
+  type: list
+  elements: dict
+  sample: [{kind: open_point, text: A hook of update-ca-certificates failed., advice: "", command: ""}]
 roots:
   description: The roots. Their fingerprints match the C(anchor) values of M(custodes.security_dr.tls_endpoint_info).
   returned: success
@@ -216,7 +222,7 @@ def _update_trust_stores(module: SecurityDrModule) -> dict[str, Any]:
     roots = parse_roots(options["roots"], now)
     check_signatures(roots, run)
     system = find_system_store(module.get_bin_path, ROOT)
-    store = TrustStore(roots, system, run, options["system"], module.warn)
+    store = TrustStore(roots, system, run, options["system"])
     bundles = [BundleFile.from_options(entry) for entry in options["bundles"]]
     bundles += [find_registry_bundle(entry, bool(store.bundle()), run, ROOT) for entry in options["registries"]]
     services = [find_service(name, run, ROOT) for name in options["environment_services"]]
@@ -225,6 +231,7 @@ def _update_trust_stores(module: SecurityDrModule) -> dict[str, Any]:
     check_endpoint_scan(plan.roots_to_remove, options["endpoint_scan"], options["endpoint_scan_max_age"], now, roots)
     if plan.changed and not module.check_mode:
         plan = store.apply(plan, marker)
+    module.report(*store.list_open_points())
     restart = [one.name for one in services if plan.needs_restart(one) or _exists(one.marker(marker))]
     return {
         "changed": plan.changed,

@@ -9,8 +9,6 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible.utils.display import Display
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import (
     finishing,
     hosts,
@@ -31,14 +29,15 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Listener
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.handshake import Connect
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Report
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.directory import record_ca_files
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import prompts, reports
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import reports
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_hosts import Result, load_host
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.rotation_input import describe_controller
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.run_state import show_lines
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import route_to_listener
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import get_start_warnings
 
 NO_HOSTS = "!all"
 FIRST_SEARCH, LAST_SEARCH = "__ca_rotation_search", "__ca_rotation_last_search"
@@ -55,25 +54,23 @@ class _Screen:
         reports.show(report)
 
     def show_result(self, report: Report) -> None:
-        for line in render_brief(report):
-            Display().display(line.text, color=line.color)
-
-    def warn(self, text: str) -> None:
-        Display().warning(escape_message(text))
-
-    def ask(self, question: str) -> str | None:
-        answer = prompts.ask(question, False)
-        return answer if answer is None else answer.strip().lower()
+        show_lines(render_brief(report))
 
 
 class ControllerSteps:
     """Each public method is a step, and raises CustodesError. `ca_cert` is the operator's CA file for Vault."""
 
     def __init__(
-        self, rotation: Rotation, vault: VaultCas | None, task_vars: Mapping[str, Any], kit: Path, ca_cert: str
+        self,
+        rotation: Rotation,
+        vault: VaultCas | None,
+        task_vars: Mapping[str, Any],
+        kit: Path,
+        ca_cert: str,
+        consent: Consent,
     ) -> None:
         self._rotation, self._vault, self._variables = rotation, vault, task_vars
-        self._kit, self._ca_cert = kit, ca_cert
+        self._kit, self._ca_cert, self._consent = kit, ca_cert, consent
 
     def _get(self, host: str, name: str) -> Mapping[str, Any]:
         return self._variables["hostvars"][host].get(name) or {}
@@ -88,7 +85,9 @@ class ControllerSteps:
 
         inventories, check_mode = reports.list_inventories(self._variables), bool(self._variables["ansible_check_mode"])
         controller = describe_controller(self._rotation, self._kit, sources)
-        return Run(self._rotation, searched, controller, self._vault, _Screen(), route, inventories, check_mode)
+        return Run(
+            self._rotation, searched, controller, self._vault, _Screen(), self._consent, route, inventories, check_mode
+        )
 
     def begin(self) -> Result:
         """Read the roots."""
@@ -171,8 +170,7 @@ class ControllerSteps:
         users = run.find_users(cas)[0]
         finishing.require_moved(run, users)
         if not rotation.retires:
-            self._show_result(run, users, findings)
-            return {"is_retired": False, "plays": {}}
+            return {**_conclude(run, users, findings), "is_retired": False, "plays": {}}
         finishing.require_unneeded(run, users)
         is_changed = finishing.retire(run, cas)
         # The old root may have signed until now.
@@ -194,9 +192,9 @@ class ControllerSteps:
         findings = signing.check_verifiers(run, Stage.REISSUED)
         is_changed = run.update_controller(removes_old=True)
         self._record_kit(run)
-        self._show_result(run, list_users(self._rotation, run.places, [], Issued({}, 0)), findings)
-        return {"changed": is_changed}
+        users = list_users(self._rotation, run.places, [], Issued({}, 0))
+        return {**_conclude(run, users, findings), "changed": is_changed}
 
-    def _show_result(self, run: Run, users: list[User], findings: list[Finding]) -> None:
-        notices = get_start_warnings(self._variables)
-        run.terminal.show_result(build_result(run, Evidence(users, findings, notices)))
+
+def _conclude(run: Run, users: list[User], findings: list[Finding]) -> Result:
+    return reports.conclude(build_result(run, Evidence(users, findings)), render=render_brief)

@@ -10,9 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation import hosts
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.ca_files import CaFiles
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.servers import POLL_SECONDS
@@ -22,6 +20,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
     Rotation,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import to_plain
 
 Result = dict[str, Any]
@@ -64,8 +64,9 @@ class HostSteps:
         request = CaFiles(rotation, host).build_request(removes_old=False)
         answer = self._call("follow", request) if request["edits"] else {}
         if answer.get("edited"):
-            paths = escape_line(", ".join(map(str, answer["edited"])))
-            Display().warning(f"The renewal on {self._name} has dropped CAs from {paths}. The run has put them back.")
+            paths = ", ".join(map(str, answer["edited"]))
+            note = Note(f"The renewal has dropped CAs from {paths}. The run has put them back.")
+            run_state.report(note, host=self._name)
         deadline = time.monotonic() + rotation.settings.wait
         found, has_searched = Found(), False
         while hosts.list_pending_ports(rotation, host, found.listeners):

@@ -14,6 +14,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.authority
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.limits import read_limits
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.forecast import Forecast
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.vault_pki import VaultPki
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Remark
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.run_ansible import Ansible, Result, Task, check_and_apply_twice, task
@@ -78,11 +80,11 @@ class Mount:
         return path
 
     def forecast(self, token: str = "", **changes: Any) -> str:
-        """Return the warnings of a dry run."""
+        """Return the remarks of a dry run."""
         rotation = make_rotation(**{"mount": self.path, "old": "old", "new": "new", "ttl": "999h", **changes})
-        warnings: list[str] = []
-        Forecast(self.connect(token), rotation, [], warnings.append).check(dry_run=True)
-        return " ".join(warnings)
+        remarks: list[Remark] = []
+        Forecast(self.connect(token), rotation, [], Consent(report=remarks.append, is_plan=True)).check(dry_run=True)
+        return " ".join(map(str, remarks))
 
     def probe(self, root: str) -> Result:
         return self.run(task("ca_issue_probe", role="web", name="a.test", root=f"{self.directory}/{root}.pem"))[0]
@@ -243,8 +245,8 @@ def test_dry_run_finds_the_refusals_of_later_steps(mount: Mount) -> None:
 def test_dry_run_names_the_settings_that_the_new_root_lacks(mount: Mount) -> None:
     urls = {"crl_distribution_points": "http://ca.test/old.crl", "ocsp_servers": "http://ca.test/ocsp"}
     mount.write("issuer/old", issuer_name="old", leaf_not_after_behavior="truncate", **urls)
-    warning = mount.forecast()
-    assert [text for text in (*urls.values(), "truncate") if text not in warning] == []
+    risk = mount.forecast()
+    assert [text for text in (*urls.values(), "truncate", "lost_issuer_settings") if text not in risk] == []
     mount.root("new")
     mount.write("issuer/new", issuer_name="new", leaf_not_after_behavior="truncate", **urls)
     assert mount.forecast() == ""

@@ -24,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, HostSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.vault_cas import VaultCas
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import Found
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from integration.test_ca_rotation import HERE, NO_SEARCH, ROTATE
@@ -68,7 +69,8 @@ class Ca:
     def open(self, directory, **settings):
         rotation = make_rotation(new="root-2", key_type="ec", ttl="2000h", directory=str(directory), **settings)
         rotation.hosts = []
-        run = Run(rotation, [], Host("controller", HostSettings(), Found()), VaultCas(self.client), Terminal(), None)
+        controller = Host("controller", HostSettings(), Found())
+        run = Run(rotation, [], controller, VaultCas(self.client), Terminal(), Consent(), None)
         planning.begin(rotation, run.vault)
         return run
 

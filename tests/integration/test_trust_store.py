@@ -67,7 +67,7 @@ class Debian:
         conf = directory / "ca-certificates.conf"
         conf.write_text("theirs.crt\n")
         self.links = directory / "etc"
-        self.warnings: list[str] = []
+        self.open_points: list[str] = []
         command = (
             *(str(UPDATE), "--certsconf", str(conf), "--certsdir", str(directory / "share")),
             *("--localcertsdir", str(directory / "local"), "--etccertsdir", str(self.links)),
@@ -88,11 +88,12 @@ class Debian:
             ],
             datetime.now(timezone.utc),
         )
-        store = TrustStore(roots, self.system, run, warn=self.warnings.append)
+        store = TrustStore(roots, self.system, run)
         plan = store.plan()
         if plan.changed:
             store.apply(plan)
         assert not store.plan().changed
+        self.open_points += map(str, store.list_open_points())
         return plan.changed
 
 
@@ -216,7 +217,7 @@ def test_hooks_learn_of_a_removal(debian: Debian, pki: Callable[[str], Authority
     assert log.read_text().split() == [f"+{debian.links}/old.pem", f"-{debian.links}/old.pem"]
     hook.write_text("#!/bin/sh\ncat > /dev/null; exit 3\n")
     debian.apply(("old", old, "present"))
-    assert "hooks/java exited with code 3" in debian.warnings[0]
+    assert "hooks/java exited with code 3" in debian.open_points[0]
     with pytest.raises(TlsError, match=r"hooks/java exited with 3.*rolled back"):
         debian.apply(("old", old, "absent"))
 

@@ -69,7 +69,8 @@ class ActionModule(Action):
                 self._login = self._input.read_login()
                 vault = stack.enter_context(logging_in(self._login, rotation))
             ca_cert = self._login.get("ca_cert") or ""
-            steps = ControllerSteps(rotation, vault, self._variables, self._input.locate_kit(), ca_cert)
+            consent = self.open_consent(self._variables)
+            steps = ControllerSteps(rotation, vault, self._variables, self._input.locate_kit(), ca_cert, consent)
             return dict(getattr(steps, step)())
 
     def _run_on_host(self, step: str) -> dict[str, Any]:

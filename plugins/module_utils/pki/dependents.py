@@ -5,12 +5,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Container, Iterable
 from datetime import datetime, timezone
 from typing import NamedTuple
 
 from ..base.errors import CaError, VaultError, VaultPermissionError
 from ..base.untrusted import DataError, check_types
+from ..report.model import Fix
+from ..report.risks import Consent, Risk
 from ..vault_api.client import VaultClient
 from ..vault_api.mounts.pki import find_mounts
 from ..vault_api.survey import Survey
@@ -40,23 +42,26 @@ def find_below(roots: Iterable[str], certificates: Iterable[str]) -> set[str]:
 
 
 class Dependents:
-    """The search for the dependents of a root in `mount`. `warn` receives the gaps that do not stop a retirement.
+    """The search for the dependents of a root in `mount`. `ignored` has the IDs of the issuers that the caller stops.
 
-    `ignored` has the IDs of the issuers that the caller stops itself.
+    Attributes:
+        gaps: a sentence for each place in which the last search may have missed a dependent.
     """
 
-    def __init__(
-        self, client: VaultClient, mount: str, warn: Callable[[str], None], ignored: Container[str] = ()
-    ) -> None:
+    def __init__(self, client: VaultClient, mount: str, consent: Consent, ignored: Container[str] = ()) -> None:
         self._ignored = ignored
         self._survey = Survey(client, _TIME_LIMIT)
         namespace = (client.connection.namespace or "").strip("/")
         self._namespace = "" if namespace in ("", "root") else f"{namespace}/"
         self._mount = f"{self._namespace}{mount.strip('/')}/"
-        self._warn = warn
+        self._consent = consent
+        self.gaps: list[str] = []
 
     def require_none(self, name: str, root: str, successor: str) -> None:
-        """Raise CaError if an issuer needs the root. `successor` is the new root, or empty if it does not exist yet."""
+        """Raise CaError if an issuer needs the root, and RiskError if the search cannot exclude that.
+
+        `successor` is the new root, or empty if it does not exist yet.
+        """
         try:
             selected = self._select(self.list_issuers(), root, successor)
         except (VaultError, DataError) as error:
@@ -68,12 +73,18 @@ class Dependents:
             paths = [f"{issuer.mount}issuer/{issuer.name}" for issuer in dependents]
             raise CaError(
                 f"Issuer {name} was not revoked, because these issuers still depend on it: {', '.join(paths)}. "
+                "An issuer that the token cannot read counts as in use. "
                 "Replace each with an intermediate below the new root, and reissue its certificates. Then stop it from "
                 f"issuing, for example: vault patch {paths[0]} usage=read-only,crl-signing,ocsp-signing"
             )
+        if self.gaps:
+            text = f"An intermediate that still needs {name} could become invalid. {' '.join(self.gaps)}"
+            fix = Fix("Use a token that can read all PKI mounts, and import each issuer's full chain.")
+            self._consent.require(Risk("unseen_intermediates", text, fix))
 
     def list_issuers(self) -> list[ListedIssuer]:
         """Return the issuers of all PKI mounts that the token sees. Raises VaultError, DataError and CaError."""
+        self.gaps = []
         return [issuer for mount in self._list_mounts() for issuer in self._read_issuers(mount)]
 
     def _list_mounts(self) -> list[str]:
@@ -86,7 +97,9 @@ class Dependents:
             # A token may be limited to the root's own mount, or to one namespace.
             if not isinstance(error, VaultPermissionError):
                 raise error
-            self._warn(f"The search for intermediates is incomplete in and below the namespace /{namespace}: {error}")
+            self.gaps.append(
+                f"The search for intermediates is incomplete in and below the namespace /{namespace}: {error}"
+            )
         return list(dict.fromkeys([*paths, self._mount]))
 
     def _read_issuers(self, mount: str) -> list[ListedIssuer]:
@@ -104,8 +117,10 @@ class Dependents:
         known = {pem for issuer in issuers for pem in issuer.chain}
         traced = find_below((pem for pem in known if is_signed_by(pem, pem)), known)
         for issuer in issuers:
-            if issuer.certificate not in traced:
-                self._warn(f"Cannot find the root of {issuer.mount}issuer/{issuer.name}: Vault lacks its full chain.")
+            if issuer.certificate not in traced and self._may_issue(issuer):
+                self.gaps.append(
+                    f"Cannot find the root of {issuer.mount}issuer/{issuer.name}: Vault lacks its full chain."
+                )
         below = find_below([root], known)
         moved = [issuer for issuer in issuers if issuer.certificate in find_below([successor], issuer.chain)]
         # In the root's own mount, the caller checks which version of a cross-signed issuer the roles use.
@@ -124,8 +139,7 @@ class Dependents:
             return False
         try:
             data = self._survey.read(f"{issuer.mount}issuer/{issuer.id}")
-        except VaultPermissionError as error:
-            self._warn(f"{issuer.mount}issuer/{issuer.name} counts as in use, because it cannot be read: {error}")
+        except VaultPermissionError:
             return True
         return bool(data.get("key_id")) and "issuing-certificates" in str(data.get("usage"))
 

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from ..base.errors import CaError
+from ..report.risks import Consent
 
 
 class Module(Protocol):
@@ -21,8 +22,9 @@ class Module(Protocol):
     def run_command(self, args: Any, *, handle_exceptions: bool) -> tuple[int, str, str]:
         """Run a program on this host."""
 
-    def warn(self, warning: str) -> None:
-        """Show a warning."""
+    @property
+    def consent(self) -> Consent:
+        """The risks that the operator has accepted."""
 
     def session(self) -> AbstractContextManager[Any]:
         """Log in to Vault."""
@@ -43,7 +45,7 @@ def open_authority(module: Module) -> Iterator[Any]:
 
         with module.session() as client:
             active, mount = avoid_standby_reads(client), options["pki_mount"]
-            yield VaultPki(active.request, mount, Dependents(active, mount, module.warn).require_none)
+            yield VaultPki(active.request, mount, Dependents(active, mount, module.consent).require_none)
     elif options["provider"] == "spire":
         from .spire import Spire  # noqa: PLC0415
         from .spire_clients import Clients  # noqa: PLC0415

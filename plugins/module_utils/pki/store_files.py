@@ -33,9 +33,6 @@ HEADER = b"# Written by custodes.security_dr.trust_store, which replaces it whol
 Run = Callable[[Sequence[str]], "tuple[int, str]"]
 """Function that runs a command and returns its exit code (127 if the program does not exist) and its output."""
 
-Warn = Callable[[str], None]
-"""Function that reports a problem that does not stop the run."""
-
 _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----\n[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\n")
 _ANY_CERTIFICATE = re.compile(rb"-----BEGIN (|X509 |TRUSTED )CERTIFICATE-----([^-]*)(-----END )?")
 _COMMENT = re.compile(rb"(#.*)?\n")

@@ -18,8 +18,10 @@ from typing import NamedTuple, Optional
 from ..base.disk.directories import open_directory
 from ..base.disk.service_paths import put, read, resolve
 from ..base.errors import FileError, TlsError
+from ..base.text import count
+from ..report.model import Fix, OpenPoint, Remark
 from .roots import Root
-from .store_files import MAX_STORE_BYTES, Run, Warn, find_files_with, identify, scan_certificates
+from .store_files import MAX_STORE_BYTES, Run, find_files_with, identify, scan_certificates
 
 _HASH_LINK = re.compile(r"[0-9a-f]{8}\.[0-9]+")
 """Name of a link that OpenSSL uses to find a root: the hash of its subject, and a number."""
@@ -95,10 +97,11 @@ def find_system_store(find_program: Callable[[str], Optional[str]], root: str = 
 class SystemUpdater:
     """Reads and updates a system trust store. The methods raise TlsError and FileError."""
 
-    def __init__(self, store: SystemStore, run: Run, warn: Warn) -> None:
+    def __init__(self, store: SystemStore, run: Run) -> None:
         self.store = store
         self._run = run
-        self._warn = warn
+        self._damaged = 0
+        self._hook_errors: list[str] = []
         self._scanned: tuple[bytes, dict[str, bytes]] = (b"", {})
 
     def roots(self) -> dict[str, bytes]:
@@ -106,21 +109,27 @@ class SystemUpdater:
         content = read(self.store.bundle, MAX_STORE_BYTES)
         data = content.data if content else b""
         if data != self._scanned[0]:
-            roots, damaged = scan_certificates(data)
+            roots, self._damaged = scan_certificates(data)
             self._scanned = (data, roots)
-            if damaged:
-                self._warn(
-                    f"Skipped {damaged} damaged certificate(s) in {self.store.bundle}. OpenSSL cannot load such a "
-                    f"bundle. Check the files in {self.store.anchors}."
-                )
         return self._scanned[1]
 
     def update(self) -> None:
         """Run the update command."""
         # Debian's command succeeds even if a hook fails.
-        for line in self._call(self.store.update).splitlines():
-            if line.startswith("E: "):
-                self._warn(f"{self.store.update[0]} succeeded, but reported: {line}")
+        lines = self._call(self.store.update).splitlines()
+        self._hook_errors = [line for line in lines if line.startswith("E: ")]
+
+    def list_open_points(self) -> list[Remark]:
+        """Return the defects that the last reading of the bundle and the last update have shown."""
+        program = self.store.update[0]
+        repair = Fix(
+            "Repair the hook, which updates another trust store such as Java's. Then run:", f"{program} --fresh"
+        )
+        points: list[Remark] = [OpenPoint(f"A hook of {program} failed: {line}", repair) for line in self._hook_errors]
+        if self._damaged:
+            text = f"{self.store.bundle} has {count(self._damaged, 'damaged certificate')}, so OpenSSL cannot load it."
+            points.append(OpenPoint(text, Fix(f"Check the files in {self.store.anchors}.")))
+        return points
 
     def notify_hooks(self, sign: str, names: Sequence[str]) -> None:
         """Report roots to the hooks as added ("+") or removed ("-").

@@ -18,6 +18,7 @@ from ..base.disk.owned_files import Change, Content
 from ..base.disk.paths import remove_empty_directory
 from ..base.disk.service_paths import Permissions, ensure_directory, put, read, resolve
 from ..base.errors import FileError, TlsError
+from ..report.model import Remark
 from .keystore import Keystore
 from .roots import Root, reject_expired, split_bundle
 from .service_environment import Service
@@ -27,7 +28,6 @@ from .store_files import (
     MAX_STORE_BYTES,
     BundleFile,
     Run,
-    Warn,
     find_files_with,
     format_for_diff,
     identify,
@@ -95,7 +95,6 @@ class TrustStore:
         system: the system trust store; None if there is none.
         run: function that runs a command.
         manage_system: whether to manage the roots in the system trust store.
-        warn: function that reports a warning.
 
     The constructor and all methods can raise TlsError. They raise FileError if a file cannot be read or written.
     """
@@ -106,7 +105,6 @@ class TrustStore:
         system: Optional[SystemStore],
         run: Run,
         manage_system: bool = True,
-        warn: Warn = lambda _message: None,
     ) -> None:
         if manage_system and system is None:
             raise TlsError(
@@ -114,7 +112,7 @@ class TrustStore:
                 "with the files of Debian, RHEL or SUSE. Install ca-certificates, or set 'system' to false."
             )
         self._roots = roots
-        self._system = SystemUpdater(system, run, warn) if system else None
+        self._system = SystemUpdater(system, run) if system else None
         self._managed = self._system if manage_system else None
         self._listed_fingerprints = {root.fingerprint for root in roots}
 
@@ -229,6 +227,10 @@ class TrustStore:
                     f"Cannot remove {root.name}: {others[0]} also contains it. Nothing was changed. Remove the root "
                     "from that file, or add the file to the bundles."
                 )
+
+    def list_open_points(self) -> list[Remark]:
+        """Return the defects of the system trust store, if this run has read it."""
+        return self._system.list_open_points() if self._system else []
 
     def _plan_system(self, system: SystemUpdater, trusted: set[str]) -> tuple[list[Change], bool]:
         store, system_roots, changes = system.store, system.roots(), []

@@ -143,6 +143,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.roots imp
     parse_roots,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.trust_bundle import Destination, TrustBundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 
 
 def main() -> None:
@@ -191,12 +192,13 @@ def _publish(module: SecurityDrModule) -> dict[str, Any]:
         bundle.verify(plan, options["wait_timeout"])
         return result
     if bundle.listing_problem:
-        module.warn(f"Cannot check the ConfigMaps {name} of other namespaces. {bundle.listing_problem}")
+        module.report(Note(f"Cannot check the ConfigMaps {name} of other namespaces. {bundle.listing_problem}"))
     if plan.unselected:
-        module.warn(
+        text = (
             f"These namespaces no longer match namespace_selector: {', '.join(plan.unselected)}. Their ConfigMap "
             f"{name} is no longer updated. If pods still mount it, restore the labels."
         )
+        module.report(Note(text))
     to_remove = [root for root in roots if not root.present and root.fingerprint in plan.trusted]
     check_endpoint_scan(to_remove, options["endpoint_scan"], options["endpoint_scan_max_age"], now, roots)
     bundle.apply(plan, dry_run=True)

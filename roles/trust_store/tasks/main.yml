@@ -12,3 +12,7 @@
 - name: Verify the trust stores and the services
   ansible.builtin.import_tasks: verify.yml
   when: not ansible_check_mode
+
+- name: Fail if the trust stores have an open point
+  custodes.security_dr._report:
+    end: role

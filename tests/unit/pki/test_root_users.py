@@ -12,6 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation 
     finishing,
     hosts,
     planning,
+    result,
     servers,
     user_report,
 )
@@ -19,7 +20,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.run import Run
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.state import Host, HostSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.users import Handling, list_host_users
+from ansible_collections.custodes.security_dr.plugins.module_utils.pki.rotation.verifiers import (
+    Finding,
+    Server,
+    Verdict,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.users.found import File, Found, Listener, Service
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPT, Consent, RiskError
 from unit.pki.rotations import make_rotation, pem
 from unit.pki.test_chain import DAY, make_cert
 
@@ -51,9 +59,6 @@ class Terminal:
     def ask(self, _question):
         return self.answers.pop(0) if self.answers else None
 
-    def warn(self, _text):
-        pass
-
     def read_settings(self):
         commands = [step.command for step in self.reports[-1].next_steps if step.command.startswith("ca_rotation_")]
         return {name.removeprefix("ca_rotation_"): one for name, one in yaml.safe_load("\n".join(commands)).items()}
@@ -61,9 +66,11 @@ class Terminal:
 
 @pytest.fixture
 def start(tmp_path):
-    def create(one_host, *answers, root=OLD, **settings):
+    def create(one_host, *answers, root=OLD, accept=(), **settings):
         rotation = make_rotation(root, NEW, provider="files", directory=str(tmp_path), **settings)
-        return Run(rotation, [one_host], Host("controller", HostSettings(), Found()), None, Terminal(*answers), None)
+        terminal = Terminal(*answers)
+        consent = Consent({ACCEPT: accept}.get, terminal.ask)
+        return Run(rotation, [one_host], Host("controller", HostSettings(), Found()), None, terminal, consent, None)
 
     return create
 
@@ -123,7 +130,7 @@ def test_a_service_without_a_reload_is_restarted_only_with_its_setting_which_omi
     units = ["poll.service", "vault.service"]
     found = host(file("/a.pem", OLD, services=units), services=[Service(unit, can_reload=False) for unit in units])
     stopped = start(found)
-    with pytest.raises(CaError):
+    with pytest.raises(RiskError):
         planning.plan(stopped)
     run = start(found, **stopped.terminal.read_settings())
     planning.plan(run)
@@ -140,7 +147,7 @@ def test_a_service_that_keeps_its_roots_is_named(start):
 def test_the_printed_settings_handle_the_open_users(start):
     found = host(file("/etc/{{ 7*7 }}.pem", OLD), file("/etc/app.yml", OLD, is_appendable=False))
     stopped = start(found)
-    with pytest.raises(CaError):
+    with pytest.raises(RiskError):
         planning.plan(stopped)
     settings = stopped.terminal.read_settings()
     assert "{{" not in json.dumps(settings)
@@ -153,17 +160,18 @@ def test_the_printed_settings_handle_the_open_users(start):
     ("settings", "answers", "goes_on"),
     [
         ({}, [], False),
-        (LISTED, [], True),
+        (LISTED, [], False),
+        ({**LISTED, "accept": "open_users"}, [], True),
         (LISTED, ["no", "no"], False),
         ({}, ["yes"], True),
-        ({}, ["no", "skip"], True),
+        ({}, ["no", "yes"], True),
     ],
 )
 def test_an_open_user_needs_a_decision(start, settings, answers, goes_on):
     run = start(host(file("/a.pem", OLD)), *answers, **settings)
     try:
         planning.plan(run)
-    except CaError:
+    except RiskError:
         assert not goes_on
     else:
         assert goes_on
@@ -195,6 +203,35 @@ def test_only_its_own_setting_retires_a_root_that_is_needed(start):
     decided = start(found, retire="old", **run.terminal.read_settings())
     finishing.require_unneeded(decided, list_host_users(decided.rotation, found))
     assert decided.terminal.reports == []
+
+
+def test_no_answer_does_not_invalidate_a_certificate_in_a_listed_call(start):
+    found = host(file("/client.pem", LEAF, SUB))
+    run = start(found, retire="old", **LISTED)
+    users = list_host_users(run.rotation, found)
+    with pytest.raises(RiskError, match="invalid_certificates"):
+        finishing.require_unneeded(run, users)
+    finishing.require_unneeded(start(found, "yes", retire="old", **LISTED), users)
+
+
+@pytest.mark.parametrize(
+    ("found", "is_suspect", "settings", "exit_code"),
+    [
+        ([], False, {}, 0),
+        ([], True, {}, 1),
+        ([file("/client.pem", LEAF, SUB)], False, {}, 1),
+        ([file("/client.pem", LEAF, SUB)], False, {"leave_out": ["/client.pem"]}, 0),
+        ([file("/client.pem", LEAF, SUB)], False, {"retire": "old", "retire_without": ["*"]}, 0),
+        ([file("/app.yml", OLD, NEW, is_appendable=False)], False, {"retire": "old"}, 1),
+    ],
+)
+def test_only_unfinished_work_fails_the_run(start, found, is_suspect, settings, exit_code):
+    services = [Service("vault.service", keeps_roots=True)]
+    run = start(host(file(SYSTEM, OLD, is_system=True), *found, services=services), **settings)
+    unproven = Finding(Server("web-1:8200", None, None), Verdict.NOT_PROVEN, "names no CA", is_suspect=is_suspect)
+    report = result.build_result(run, result.Evidence(list_host_users(run.rotation, run.hosts[0]), [unproven]))
+    assert judge(report).exit_code == exit_code
+    assert [word for word in ("vault.service", "web-1:8200") if word not in str(report.remarks)] == []
 
 
 def test_the_old_root_is_removed_under_its_name_on_the_host(start):

@@ -138,14 +138,10 @@ def test_link_of_another_root_with_the_same_name_is_kept(module: Runner, host: H
 
 
 @pytest.mark.parametrize("damaged", [NEW.pem[:100] + b"\n", *(NEW.pem.replace(b"MII", x, 1) for x in (b"M*I", b"MAA"))])
-def test_damaged_system_root_hides_no_other(
-    module: Runner, host: Host, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, damaged: bytes
-) -> None:
-    warnings: list[str] = []
-    monkeypatch.setattr(module.module.SecurityDrModule, "warn", lambda _self, message: warnings.append(message))
+def test_damaged_system_root_hides_no_other(module: Runner, host: Host, tmp_path: Path, damaged: bytes) -> None:
     write(host.anchors / "a.crt", damaged)
-    module(roots=BOTH[:1], bundles=[{"path": str(tmp_path / "app.pem"), "system": True}])
-    assert "Skipped 1 damaged" in warnings[0]
+    result = module.fails(roots=BOTH[:1], bundles=[{"path": str(tmp_path / "app.pem"), "system": True}])
+    assert "1 damaged certificate" in result["remarks"][0]["text"]
     assert read_roots(tmp_path / "app.pem") == {fingerprint(OLD), fingerprint(DISTRIBUTION)}
 
 

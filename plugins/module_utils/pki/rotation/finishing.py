@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from ...base.errors import CaError
 from ...base.text import count, join_names
 from ...report.model import Fix, Level, Report, Section, Verdict
+from ...report.risks import Risk
 from ..dependents import Dependents
 from ..vault_pki import VaultPki
 from . import intermediates
@@ -17,7 +18,7 @@ from .ca_files import list_anchors, name_old_root
 from .run import Run
 from .servers import list_broken
 from .state import Host
-from .user_report import format_setting, name_users, tabulate
+from .user_report import describe_users, format_setting, name_users, tabulate
 from .users import Handling, Kind, User, list_retirement_blockers
 from .vault_cas import Ca
 
@@ -47,7 +48,7 @@ def require_moved(run: Run, users: Sequence[User]) -> None:
 
 
 def require_unneeded(run: Run, users: Sequence[User]) -> None:
-    """Raise CaError if something needs the old root, or if a host could not remove it."""
+    """Raise CaError if something needs the old root, or if a host could not remove it. Raises RiskError."""
     rotation = run.rotation
     blockers = list_retirement_blockers(rotation, users)
     if blockers:
@@ -59,24 +60,20 @@ def require_unneeded(run: Run, users: Sequence[User]) -> None:
         headline = Verdict(f"{rotation.old_name} still has {count(len(blockers), 'user')}", Level.DOUBTFUL)
         sections = [Section("Certificates of the old root", table=tabulate(blockers))]
         run.terminal.show(Report(headline.text, headline, sections=sections, next_steps=steps))
-        if not _may_retire_anyway(run, blockers):
+        # Only a certificate that a running service has is shown to be in use.
+        is_in_use = any(user.kind is Kind.LISTENER or user.services for user in blockers)
+        if is_in_use or not rotation.is_listed_call:
             raise CaError(
                 f"{rotation.old_name} was not retired, because certificates still need it. The hosts trust "
                 "both roots. Follow the next steps above, and run the playbook again."
             )
+        text = f"The retirement makes these certificates invalid: {describe_users(blockers)}."
+        run.consent.require(Risk("invalid_certificates", text, Fix("Follow the next steps above.")))
     if copies := _list_other_anchors(run):
         raise CaError(
             f"{rotation.old_name} was not retired, because the system trust store would keep it from these files: "
             f"{join_names(copies, 10)}. Remove it from them, and run the playbook again."
         )
-
-
-def _may_retire_anyway(run: Run, blockers: Sequence[User]) -> bool:
-    """Only a certificate that a running service has is shown to be in use."""
-    if not run.rotation.is_listed_call or any(user.kind is Kind.LISTENER or user.services for user in blockers):
-        return False
-    question = "To retire the old root although these certificates become invalid, type retire"
-    return run.check_mode or run.terminal.ask(question) in (None, "retire")
 
 
 def _list_other_anchors(run: Run) -> list[str]:
@@ -94,7 +91,7 @@ def retire(run: Run, cas: Sequence[Ca]) -> bool:
         return False
     replaced = [old for old, _new in intermediates.list_replaced(rotation, cas) if not old.is_in_use]
     mount = rotation.settings.mount
-    dependents = Dependents(vault.client, mount, run.terminal.warn, [ca.issuer.id for ca in replaced])
+    dependents = Dependents(vault.client, mount, run.consent, [ca.issuer.id for ca in replaced])
     pki = VaultPki(vault.client.request, mount, dependents.require_none)
     is_changed = not rotation.is_old_lost and pki.retire(rotation.old_name)
     for ca in (ca for ca in replaced if ca.issuer.can_issue):

@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container
+from collections.abc import Container
 from datetime import datetime, timezone
 from typing import Optional
 
 from ...base.errors import CaError, VaultPermissionError
+from ...report.model import Fix, Note
+from ...report.risks import Consent, Risk
 from ...vault_api.client import VaultClient
 from ..certificates import parse_certificate
 from ..dependents import Dependents, find_below
@@ -21,12 +23,10 @@ from .state import Rotation
 class Forecast:
     """The checks for one run. `replaced` has the IDs of the intermediates that the run replaces itself."""
 
-    def __init__(
-        self, client: VaultClient, rotation: Rotation, replaced: Container[str], warn: Callable[[str], None]
-    ) -> None:
-        self._client, self._rotation, self._settings, self._warn = client, rotation, rotation.settings, warn
+    def __init__(self, client: VaultClient, rotation: Rotation, replaced: Container[str], consent: Consent) -> None:
+        self._client, self._rotation, self._settings, self._consent = client, rotation, rotation.settings, consent
         mount = self._settings.mount
-        self._pki = VaultPki(client.request, mount, Dependents(client, mount, warn, replaced).require_none)
+        self._pki = VaultPki(client.request, mount, Dependents(client, mount, consent, replaced).require_none)
         self._issuers = self._pki.issuers()
         self._old = None if rotation.is_recovery else self._find(rotation.old_name)
         self._new = self._find(self._settings.new)
@@ -34,7 +34,7 @@ class Forecast:
         self._is_active = self._new is not None and self._new.id == self._pki.default_issuer_id()
 
     def check(self, dry_run: bool) -> None:
-        """Raise CaError or VaultError if a later step would fail."""
+        """Raise CaError or VaultError if a later step would fail, and RiskError if it could do harm."""
         if self._old:
             self._require_root(self._old)
         if self._new:
@@ -44,7 +44,7 @@ class Forecast:
             self._require_permission(f"{self._pki.mount}/root/rotate/internal")
         if not self._is_active:
             self._require_permission(f"{self._pki.mount}/config/issuers")
-            self._report_lost_settings()
+            self._check_lost_settings()
         has_tasks = self._rotation.changes_issuers
         if has_tasks and not dry_run:
             return
@@ -57,7 +57,7 @@ class Forecast:
         except CaError as error:
             if self._is_active or not has_tasks:
                 raise
-            self._warn(f"The run will fail unless the activation resolves this: {error}")
+            self._consent.report(Note(f"The run will fail unless the activation resolves this: {error}"))
 
     def _find(self, name: str) -> Optional[Issuer]:
         return next((issuer for issuer in self._issuers if name and name in (issuer.id, issuer.name)), None)
@@ -72,16 +72,23 @@ class Forecast:
                 "only the intermediate, let the same root sign a new one: the trust stores need no change."
             )
 
-    def _report_lost_settings(self) -> None:
+    def _check_lost_settings(self) -> None:
         """The settings are not copied, because a URL can serve the certificate or the CRL of the old root."""
         old = self._old.settings if self._old else ()
         new = dict(self._new.settings if self._new else ())
-        if lost := " ".join(f"{name}={value}" for name, value in old if name not in new):
-            self._warn(
-                f"{self._settings.new} does not inherit these settings of {self._rotation.old_name}: {lost}. Its "
-                "certificates get the mount's URLs and Vault's defaults. To set its own before the reissue, patch "
-                f"{self._pki.mount}/issuer/{self._settings.new} in ca_rotation_activate_tasks."
-            )
+        lost = " ".join(f"{name}={value}" for name, value in old if name not in new)
+        if not lost:
+            return
+        text = (
+            f"{self._settings.new} does not inherit these settings of {self._rotation.old_name}: {lost}. Its "
+            "certificates get the mount's URLs and Vault's defaults."
+        )
+        path = f"{self._pki.mount}/issuer/{self._settings.new}"
+        fix = Fix(f"To set its own before the reissue, patch {path} in ca_rotation_activate_tasks.")
+        if self._rotation.has_activate_tasks:
+            self._consent.report(Note(text, fix))
+        else:
+            self._consent.require(Risk("lost_issuer_settings", text, fix))
 
     def _check_expiry(self, old: Issuer) -> None:
         expiry = parse_certificate(old.certificate, self._pki.mount).not_valid_after_utc
@@ -108,7 +115,7 @@ class Forecast:
         try:
             role = pki.read_role(name)
         except VaultPermissionError as error:
-            self._warn(f"Cannot check the role {pki.mount}/{name} in advance: {error}")
+            self._consent.report(Note(f"Cannot check the role {pki.mount}/{name} in advance: {error}"))
             return
         if not role:
             raise CaError(f"{pki.mount} has no role {name}. Nothing was changed. Correct ca_rotation_probes.")
@@ -133,7 +140,7 @@ class Forecast:
         try:
             response = self._client.request("POST", "sys/capabilities-self", json={"paths": [path]})
         except VaultPermissionError as error:
-            self._warn(f"Cannot check the token's permissions in advance: {error}")
+            self._consent.report(Note(f"Cannot check the token's permissions in advance: {error}"))
             return
         granted = (response.get("data") or {}).get("capabilities") or []
         if "root" not in granted and capability not in granted:

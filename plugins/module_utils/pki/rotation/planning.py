@@ -12,13 +12,15 @@ from pathlib import Path
 from ...base.disk.service_paths import make_work_directory
 from ...base.errors import CaError
 from ...base.text import count, join_names
+from ...report.model import Fix
+from ...report.risks import Risk, confirm
 from . import detector, finishing, intermediates, roots, servers
 from .ca_files import CaFiles, Keeper
 from .family import parse, split_pems
 from .forecast import Forecast
 from .run import Run
 from .state import Rotation, Settings
-from .user_report import build_plan, name_users, to_pattern
+from .user_report import build_plan, describe_users, name_users, to_pattern
 from .users import Handling, Kind, Remedy, User
 from .vault_cas import Ca, VaultCas
 
@@ -118,10 +120,11 @@ def _identify_lost_root(run: Run, chains: Sequence[Sequence[str]]) -> None:
             )
         roots.check_roots(rotation)
     if not rotation.old_roots:
-        run.terminal.warn(
-            "The users of the lost root were not searched, and its limits, such as name constraints, were not "
-            "compared: no endpoint leads to a known root. Set ca_rotation_old_file to the lost root."
+        text = (
+            "No endpoint leads to a known root. The run cannot search the users of the lost root, or check that the "
+            "new root keeps its limits, such as name constraints."
         )
+        run.consent.require(Risk("unknown_lost_root", text, Fix("Set ca_rotation_old_file to the lost root.")))
     rotation.old_name = join_names([parse(root).subject.rfc4514_string() for root in rotation.old_roots])
 
 
@@ -131,7 +134,7 @@ def _forecast(run: Run, cas: Sequence[Ca]) -> None:
     if run.vault and (run.check_mode or not rotation.is_recovery):
         done = [old for old, _new in intermediates.list_replaced(rotation, cas)]
         replaced = [ca.issuer.id for ca in (*intermediates.list_selected(rotation, cas), *done)]
-        Forecast(run.vault.client, rotation, replaced, run.terminal.warn).check(run.check_mode)
+        Forecast(run.vault.client, rotation, replaced, run.consent).check(run.check_mode)
     if not run.check_mode:
         return
     scan = [] if rotation.is_recovery else servers.scan_listed(rotation, roots.bundle_both(rotation))
@@ -157,37 +160,22 @@ def _note_progress(run: Run, users: Sequence[User]) -> None:
 
 
 def _decide(run: Run, pending: list[User]) -> None:
-    """Ask about the open users, and add the answers to the settings. Raises CaError if some stay open."""
+    """Ask about the open users, and add the answers to the settings. Raises RiskError if some stay open."""
     settings = run.rotation.settings
     offered = [user for user in pending if user.remedy in _OFFERS]
-    others = [user for user in pending if user not in offered]
-    answer = None
-    if offered and not run.check_mode:
-        answer = run.terminal.ask(f"To let this run {_describe_offer(offered)}, type yes")
-        if answer == "yes":
-            settings.files += [to_pattern(user.subject) for user in offered if user.remedy is Remedy.FILES]
-            settings.restart += name_users(user for user in offered if user.remedy is Remedy.RESTART)
-            settings.replace_intermediates |= any(user.remedy is Remedy.INTERMEDIATES for user in offered)
-            pending = others
-    if pending and not run.check_mode:
-        answer = run.terminal.ask(
-            f"To go on without {count(len(pending), 'open user')}, which may then fail, type skip"
-        )
-        if answer == "skip":
-            settings.leave_out += name_users(pending)
-            return
-    if not pending or (answer is None and run.rotation.is_listed_call):
+    if offered and not run.check_mode and confirm(run.consent.ask, f"This run can {_describe_offer(offered)}."):
+        settings.files += [to_pattern(user.subject) for user in offered if user.remedy is Remedy.FILES]
+        settings.restart += name_users(user for user in offered if user.remedy is Remedy.RESTART)
+        settings.replace_intermediates |= any(user.remedy is Remedy.INTERMEDIATES for user in offered)
+        pending = [user for user in pending if user not in offered]
+    if not pending:
         return
-    if run.check_mode:
-        outcome = "Without a terminal, the real run would stop here. Nothing was changed."
-    elif run.rotation.is_recovery:
-        outcome = f"{roots.UNCHANGED} The rebuilt CA already signs, so pause automatic renewals."
-    else:
-        outcome = f"{roots.UNCHANGED} {settings.new} exists, and this run has not changed which root signs."
-    raise CaError(
-        f"The old root has {count(len(pending), 'open user')}. {outcome} Follow the next steps "
-        "above, with the settings in group_vars/all, and run the playbook again."
-    )
+    text = f"The run does not handle these open users of the old root, which may then fail: {describe_users(pending)}."
+    advice = "Follow the next steps above, with the settings in group_vars/all, and run the playbook again."
+    if run.rotation.is_recovery:
+        advice += " The rebuilt CA already signs, so pause automatic renewals."
+    run.consent.require(Risk("open_users", text, Fix(advice)))
+    settings.leave_out += name_users(pending)
 
 
 def _describe_offer(offered: Sequence[User]) -> str:
@@ -209,11 +197,9 @@ def prepare_files(run: Run, *, is_final: bool) -> bool:
     if run.vault and needs_crls:
         rotation.crls = {ca.certificate: run.vault.read_crl(ca) for ca in cas if ca.certificate in rotation.crls}
     if lacking and is_final:
-        problem = (
-            f"These files trust an old intermediate whose successor is not known: {join_names(lacking)}. Add the new "
-            "intermediate or the new root to them yourself, or name them in ca_rotation_leave_out."
-        )
+        problem = f"These files trust an old intermediate whose successor is not known: {join_names(lacking)}."
+        fix = Fix("Add the new intermediate or the new root to them yourself, or name them in ca_rotation_leave_out.")
         if not rotation.is_listed_call:
-            raise CaError(f"{problem} No certificate was reissued.")
-        run.terminal.warn(problem)
+            raise CaError(f"{problem} {fix} No certificate was reissued.")
+        run.consent.require(Risk("unknown_successor", problem, fix))
     return run.update_controller(removes_old=False)

@@ -12,13 +12,13 @@ from typing import NamedTuple
 
 from ...base.text import count, join_names
 from ...report.commands import format_playbooks
-from ...report.model import Fact, Fix, Level, Notice, Report, Verdict
+from ...report.model import Fact, Fix, Level, Note, OpenPoint, Remark, Report, Verdict
 from . import verifiers
 from .ca_files import CaFiles, Keeper
 from .family import Family, list_shown
 from .run import Run
 from .signing import describe
-from .user_report import list_restarts
+from .user_report import describe_users, list_restarts
 from .users import Handling, Kind, User
 
 _HOLDERS = (Kind.CERTIFICATE, Kind.LISTENER, Kind.ISSUED)
@@ -29,49 +29,65 @@ class Evidence(NamedTuple):
 
     Attributes:
         users: those that the last search has found.
-        notices: the warnings about the variables.
     """
 
     users: Sequence[User]
     findings: Sequence[verifiers.Finding]
-    notices: Sequence[str]
 
 
 def build_result(run: Run, evidence: Evidence) -> Report:
     """Return the result of a run that has reached its end."""
     rotation = run.rotation
-    attention = list(_iter_attention(run, evidence))
     word = "RECOVERED" if rotation.is_recovery else "ROTATED"
-    headline = Verdict(f"{word}, with open points.", Level.DOUBTFUL) if attention else Verdict(f"{word}.", Level.GOOD)
     fate = "is retired" if rotation.retires else "stays trusted"
     return Report(
         "The new root",
-        headline,
+        Verdict(f"{word}.", Level.GOOD),
         f"The CA signs with {rotation.settings.new}, and {rotation.old_name or 'the lost root'} {fate}.",
-        attention=attention,
+        remarks=[*_iter_open_points(run, evidence), *_iter_notes(run, evidence)],
         facts=list(_iter_facts(run, evidence)),
         next_steps=list(_iter_next_steps(run)),
     )
 
 
-def _iter_attention(run: Run, evidence: Evidence) -> Iterator[Notice]:
-    yield from map(Notice, evidence.notices)
-    if run.rotation.is_recovery and run.rotation.settings.retire:
-        yield Notice("The lost root was NOT retired: only rotate_root_ca reads ca_rotation_retire.")
+def _iter_open_points(run: Run, evidence: Evidence) -> Iterator[Remark]:
+    rotation = run.rotation
+    if rotation.is_recovery and rotation.settings.retire:
+        yield OpenPoint("The lost root was NOT retired: only rotate_root_ca reads ca_rotation_retire.")
+    test = Fix("Repair that, or test the server yourself and add it to ca_rotation_leave_out.")
+    yield from (OpenPoint(text, test) for text in _describe_unproven(evidence, is_suspect=True))
+    # Before a retirement, the operator has given up each certificate that remains.
+    if not rotation.retires and (holders := _list_holders(evidence)):
+        renew = Fix("Renew or delete them, or add them to ca_rotation_leave_out.")
+        yield OpenPoint(f"These certificates are still from the old root: {describe_users(holders)}.", renew)
+    if others := [user for user in evidence.users if user.kind not in _HOLDERS and user.handling is Handling.OPEN]:
+        check = Fix("A run with --check prints their settings.")
+        yield OpenPoint(f"The run has not handled these users: {describe_users(others)}.", check)
+    if rotation.retires and (kept := _list_files(run, (Keeper.ALREADY_DONE, Keeper.NOBODY))):
+        remove = Fix("Remove those entries, or add the files to ca_rotation_leave_out.")
+        yield OpenPoint(f"These files still have the old root or its CRLs: {join_names(kept, 10)}.", remove)
+
+
+def _iter_notes(run: Run, evidence: Evidence) -> Iterator[Remark]:
+    yield from map(Note, _describe_unproven(evidence, is_suspect=False))
+    # The list has each program of some runtimes. Only the operator knows which of them are clients of this CA.
+    yield from (Note(notice.text) for notice in list_restarts(run, is_done=True))
+    if run.rotation.retires and (holders := _list_holders(evidence)):
+        yield Note(f"These certificates are from the retired root: {describe_users(holders)}.")
+    if run.rotation.retires and (kept := _list_files(run, [Keeper.LEFT_OUT])):
+        yield Note(f"These files are left out, and still have the old root or its CRLs: {join_names(kept, 10)}.")
+    if gaps := run.list_gaps():
+        yield Note(f"The plan names {count(len(gaps), 'part')} of the estate that the run has not searched.")
+
+
+def _describe_unproven(evidence: Evidence, *, is_suspect: bool) -> list[str]:
     unproven = [finding for finding in evidence.findings if finding.verdict is verifiers.Verdict.NOT_PROVEN]
-    yield from (Notice(f"Not proven for {sentence}") for sentence in describe(unproven))
-    remaining = [user for user in evidence.users if user.handling is not Handling.LEFT_OUT]
-    if holders := [user for user in remaining if user.kind in _HOLDERS]:
-        yield Notice(f"These certificates are still from the old root: {_name(holders)}.")
-    if others := [user for user in remaining if user.kind not in _HOLDERS and user.handling is Handling.OPEN]:
-        yield Notice(f"The run has not handled these users: {_name(others)}. A run with --check prints their settings.")
-    yield from list_restarts(run, is_done=True)
-    if run.rotation.retires and (kept := _list_files(run, (Keeper.ALREADY_DONE, Keeper.NOBODY, Keeper.LEFT_OUT))):
-        yield Notice(f"These files still have the old root or its CRLs: {join_names(kept, 10)}.")
+    selected = [finding for finding in unproven if finding.is_suspect == is_suspect]
+    return [f"Not proven for {sentence}" for sentence in describe(selected)]
 
 
-def _name(users: Sequence[User]) -> str:
-    return join_names(list(dict.fromkeys(f"{user.place}:{user.subject}" for user in users)), 10)
+def _list_holders(evidence: Evidence) -> list[User]:
+    return [user for user in evidence.users if user.kind in _HOLDERS and user.handling is not Handling.LEFT_OUT]
 
 
 def _list_files(run: Run, keepers: Sequence[Keeper], *, needs_crls: bool = False) -> list[str]:
@@ -101,9 +117,7 @@ def _iter_facts(run: Run, evidence: Evidence) -> Iterator[Fact]:
     else:
         yield Fact("Clients", "No server asked for a client certificate of this CA.")
     if left_out := [user for user in evidence.users if user.handling is Handling.LEFT_OUT]:
-        yield Fact("Others", f"You have left out {_name(left_out)}.")
-    if gaps := run.list_gaps():
-        yield Fact("Caution", f"The plan names {count(len(gaps), 'part')} of the estate that the run has not searched.")
+        yield Fact("Others", f"You have left out {describe_users(left_out)}.")
 
 
 def _iter_next_steps(run: Run) -> Iterator[Fix]:

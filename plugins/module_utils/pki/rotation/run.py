@@ -11,6 +11,7 @@ from typing import Protocol
 
 from ...base.text import join_names
 from ...report.model import Report
+from ...report.risks import Consent
 from ..users.follow import apply_edit
 from ..users.found import Listener
 from ..users.handshake import Connect
@@ -30,13 +31,7 @@ class Terminal(Protocol):
         """Print a report with its sections."""
 
     def show_result(self, report: Report) -> None:
-        """Print the end of a run."""
-
-    def warn(self, text: str) -> None:
-        """Print a warning."""
-
-    def ask(self, question: str) -> str | None:
-        """Return the answer, or None if no operator can answer."""
+        """Print the end of a run that stops."""
 
 
 @dataclass
@@ -55,6 +50,7 @@ class Run:
     controller: Host
     vault: VaultCas | None
     terminal: Terminal
+    consent: Consent
     route: Callable[[str, Listener], Connect]
     inventories: Sequence[str] = ()
     check_mode: bool = False

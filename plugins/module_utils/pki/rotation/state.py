@@ -84,7 +84,7 @@ class Rotation:
     def is_listed_call(self) -> bool:
         """Whether the operator has typed the old root and the endpoints, as every release before 1.5.0 required.
 
-        Without a terminal, such a run stops only for harm that was shown.
+        Such a run judges only the listed servers, and the operator may accept what stops another run.
         """
         return bool(self.settings.endpoints) and (self.is_recovery or bool(self.settings.old))
 

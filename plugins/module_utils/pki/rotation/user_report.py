@@ -33,6 +33,11 @@ def name_users(users: Iterable[User]) -> list[str]:
     return list(dict.fromkeys(to_pattern(f"{user.place}:{user.subject}") for user in users))
 
 
+def describe_users(users: Sequence[User]) -> str:
+    """Return the names of the first users, for a sentence."""
+    return join_names(list(dict.fromkeys(f"{user.place}:{user.subject}" for user in users)), 10)
+
+
 def format_setting(name: str, *lists: Iterable[str]) -> str:
     """Return a line of YAML. It has the present values too, because it replaces them."""
     return f"{name}: {json.dumps(list(dict.fromkeys(value for values in lists for value in values)))}"

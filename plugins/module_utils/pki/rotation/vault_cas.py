@@ -12,6 +12,7 @@ from typing import Any
 
 from ...base.errors import CaError, VaultError
 from ...base.untrusted import DataError
+from ...report.risks import Consent
 from ...vault_api.client import VaultClient
 from ..dependents import Dependents, ListedIssuer
 from ..vault_pki import Issuer, VaultPki
@@ -81,11 +82,14 @@ class VaultCas:
 
     def list_issuers(self, mount: str) -> list[ListedIssuer]:
         """Return the issuers of all mounts. `mount` is that of the roots."""
+        search = Dependents(self.client, mount, Consent())
         try:
-            return Dependents(self.client, mount, self.gaps.append).list_issuers()
+            return search.list_issuers()
         except (VaultError, DataError, CaError) as error:
             self.gaps.append(f"The PKI mounts of Vault were not listed: {error}")
             return []
+        finally:
+            self.gaps += search.gaps
 
     def read(self, rotation: Rotation) -> list[Ca]:
         """Return the CAs of both roots, and add the intermediates to `rotation`."""

@@ -56,12 +56,17 @@ class Verdict(Enum):
 
 
 class Finding(NamedTuple):
-    """A verdict. `evidence` continues a sentence that begins with the server."""
+    """A verdict. `evidence` continues a sentence that begins with the server.
+
+    `is_suspect`: the server was unreachable, or has refused the new root's client. Other servers that are not proven
+    show no sign of a problem, and a test certificate cannot tell more about them.
+    """
 
     server: Server
     verdict: Verdict
     evidence: str = ""
     accepts_old: bool = False
+    is_suspect: bool = False
 
 
 class Strictness(NamedTuple):
@@ -147,7 +152,7 @@ class Proof:
 
 def _describe_unreachable(server: Server, error: Exception) -> Finding:
     reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-    return Finding(server, Verdict.NOT_PROVEN, f"{_UNREACHABLE} from the controller ({reason})")
+    return Finding(server, Verdict.NOT_PROVEN, f"{_UNREACHABLE} from the controller ({reason})", is_suspect=True)
 
 
 def judge(server: Server, naming: Naming, answers: Sequence[Answers], problem: str, strictness: Strictness) -> Finding:
@@ -171,7 +176,7 @@ def judge(server: Server, naming: Naming, answers: Sequence[Answers], problem: s
         return Finding(server, Verdict.REJECTS, f"answers a client of the new root with {refused.new}")
     if naming is Naming.OTHERS and refused:
         return Finding(server, Verdict.UNCONCERNED)
-    return Finding(server, Verdict.NOT_PROVEN, _explain_doubt(naming, answers, problem))
+    return Finding(server, Verdict.NOT_PROVEN, _explain_doubt(naming, answers, problem), is_suspect=refused is not None)
 
 
 def _explain_doubt(naming: Naming, answers: Sequence[Answers], problem: str) -> str:
