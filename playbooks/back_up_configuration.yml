@@ -119,7 +119,7 @@
 
         - name: Show the current snapshot
           ansible.builtin.debug:
-            msg: "{{ __configuration_stored.copies + __configuration_stored.problems }}"
+            msg: "{{ __configuration_stored.copies }}"
           run_once: true # noqa: run-once[task]
 
       always:

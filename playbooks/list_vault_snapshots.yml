@@ -53,3 +53,6 @@
     - name: Show the snapshots
       ansible.builtin.debug:
         msg: "{{ __vault_snapshot_list.snapshots | to_nice_json if vault_snapshot_list_json | default(false) | bool else __vault_snapshot_list.table }}"
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -163,7 +163,7 @@ options:
         type: str
       vault_region:
         description:
-          - Region of the Vault cluster. The module warns if the bucket is in the same region.
+          - Region of the Vault cluster. The module reports if the bucket is in the same region.
         type: str
       endpoint_url:
         description:
@@ -218,7 +218,7 @@ options:
       server_side_encryption:
         description:
           - Server-side encryption of the objects. The default is V(aws:kms).
-          - If this is not set and the service refuses V(aws:kms), the upload uses another kind, with a warning.
+          - If this is not set and the service refuses V(aws:kms), the upload uses another kind, with a note.
         type: str
         choices: ["aws:kms", AES256, none]
       kms_key_id:

@@ -48,7 +48,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 _value:
-  description: Defaults of the role without the prefix C(vault_snapshot_), and C(warnings).
+  description: Defaults of the role without the prefix C(vault_snapshot_).
   type: dict
 """
 
@@ -68,7 +68,8 @@ def snapshot_plan(
     files = ([b64decode(file.get("content", "")) for file in host.get("results", ())] for host in deployed)
     agents = [Deployed.from_text(b"\n".join(contents).decode(errors="replace")) for contents in files]
     plan = derive_plan(rpo, datetime.now(timezone.utc), destinations, agents, delay)
-    return {**vars(plan), "destinations": list(plan.destinations), "warnings": list(plan.warnings)}
+    defaults = {name: value for name, value in vars(plan).items() if name != "remarks"}
+    return {**defaults, "destinations": list(plan.destinations)}
 
 
 class FilterModule:

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 
 DOCUMENTATION = r"""
@@ -59,9 +58,10 @@ def snapshot_source(
 ) -> dict[str, Any]:
     """Return the stores and the name of the snapshot."""
     from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.sources import find_source
+    from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 
     resolve = controller_path if controller else None
-    found, snapshot = find_source(str(value or ""), name, stores, resolve, Display().warning)
+    found, snapshot = find_source(str(value or ""), name, stores, resolve, run_state.report)
     return {"stores": found, "snapshot": snapshot}
 
 

@@ -9,7 +9,6 @@ import os
 from collections.abc import Callable
 from typing import Any
 
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 
 DOCUMENTATION = r"""
@@ -52,15 +51,17 @@ _value:
 
 def stores(value: object, name: str = "stores", controller: bool = False) -> list[dict[str, Any]]:
     """Return the options of each store."""
+    from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
     from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
     from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.prefixes import (
         describe_stray_character,
     )
+    from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 
     found = parse_stores(value, name, (lambda path: controller_path(os.path.expandvars(path))) if controller else None)
     for store in found:
-        if warning := describe_stray_character(store, name):
-            Display().warning(warning)
+        if problem := describe_stray_character(store, name):
+            run_state.report(Note(problem))
     return found
 
 

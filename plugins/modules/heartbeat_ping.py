@@ -12,7 +12,7 @@ short_description: Report the result of a job to a heartbeat URL
 version_added: 1.0.0
 description:
   - Sends a GET request to a service such as Healthchecks.io, which notifies you if the requests stop.
-  - The module makes two attempts of five seconds each. If both fail, it shows a warning, and the task succeeds.
+  - The module makes two attempts of five seconds each. If both fail, the task fails with an open point.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -57,6 +57,7 @@ problem:
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import PRIVATE
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
 
 
 def main() -> None:
@@ -72,7 +73,7 @@ def main() -> None:
             return {"changed": False, "problem": None}
         problem = heartbeat.ping(module.params["heartbeat"], success=module.params["success"])
         if problem:
-            module.warn(problem)
+            module.report(OpenPoint(problem))
         return {"changed": False, "problem": problem}
 
     module.run(action)

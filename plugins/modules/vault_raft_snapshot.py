@@ -135,6 +135,7 @@ from datetime import datetime, timedelta, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS, WHOLE_SECONDS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.defaults import FIRST_BYTE_TIMEOUT
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import (
     SnapshotFile,
@@ -173,11 +174,12 @@ def main() -> None:
     def action() -> dict[str, object]:
         dest = prepare_dest(module.params["dest"], module.check_mode)
         if not (module.params["dest"].endswith("/") or dest.is_dir() or is_snapshot_name(dest.name)):
-            module.warn(
+            text = (
                 f"{dest} is not a directory, so it is the name of the snapshot file. Listings and 'latest' skip this "
                 f"file, because its name does not end in .snap. For a directory, use {dest}/ with the slash, and "
                 "first move the file away if it exists."
             )
+            module.report(Note(text))
         max_age = timedelta(seconds=module.params["max_age"])
         recent = find_recent(dest, max_age, datetime.now(timezone.utc)) if max_age else None
         if recent is not None:

@@ -138,7 +138,7 @@ passed_over:
   version_added: 1.4.0
   sample: [{name: prod-20261124T023000Z.snap, reason: flagged, request: prod-20261124T023000Z.snap}]
 rekey:
-  description: Warning that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
+  description: Note that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
     a key change.
   returned: success
   type: str
@@ -186,8 +186,7 @@ def main() -> None:
         options = module.params
         found = find(Path(options["path"]), options["candidates"], datetime.now(timezone.utc), options["seal_type"])
         require_one_cluster(found, options["candidates"])
-        for warning in found.list_warnings():
-            module.warn(warning)
+        module.report(*found.list_remarks())
         try:
             exposed = is_exposed(str(found.path))
         except FileError:

@@ -61,7 +61,7 @@ options:
   rpo:
     description:
       - Recovery point objective in seconds, or as a duration such as V(30m). It must be at least two minutes.
-      - The metrics contain it, so that the alert C(VaultSnapshotStale) follows it. The module warns if a snapshot at
+      - The metrics contain it, so that the alert C(VaultSnapshotStale) follows it. The module reports if a snapshot at
         half of this time keeps the leader busy for more than a tenth of the time.
     type: raw
     version_added: 1.1.0
@@ -200,14 +200,13 @@ def main() -> None:
     config["vault"] = {name: module.params[name] for name in (*CONNECTION_SPEC, *AUTH_SPEC)}
     config["destinations"] = module.params["stores"]
     report = run_job(config, os.environ, check=module.check_mode)
-    for warning in report.warnings:
-        module.warn(warning)
+    module.report(*report.remarks)
     result = {
         "changed": report.result == "success" or any(store["verified"] for store in report.destinations),
         "skip_reason": report.skipped,
         **{name: getattr(report, name) for name in ("result", "problem", "snapshot", "destinations", "duration")},
     }
-    if not report.ok:
+    if report.problem:
         module.fail_json(msg=report.problem, error_type=report.error_type, **result)
     module.exit_json(**result)
 

@@ -16,7 +16,7 @@ description:
   - If a copy is invalid or cannot be read, the module tries the copy in the next store, then the previous snapshot.
     RV(rejected) lists the rejected copies.
   - To download a snapshot that is flagged, or whose manifest is archived, you must set O(name) to the name of that
-    snapshot. The module then issues a warning.
+    snapshot. The module then returns a note.
   - A snapshot without a manifest, such as one from another tool, is tried after all snapshots with a manifest. A
     snapshot that was compressed a second time with gzip is written as the server wrote it.
 author: the custodes.security_dr authors (@custodes)
@@ -178,7 +178,7 @@ replay:
   type: dict
   sample: {recovered_to: "2026-11-23T02:07:41.250+00:00", index: 4380, authenticated: true}
 log_notes:
-  description: Warnings about the archived Raft log, such as the reason why the replay ended early.
+  description: Notes about the archived Raft log, such as the reason why the replay ended early.
   returned: when there are any
   type: list
   elements: str
@@ -192,7 +192,7 @@ passed_over:
   version_added: 1.4.0
   sample: [{name: prod-20261124T023000Z.snap, reason: flagged, request: prod-20261124T023000Z.snap}]
 rekey:
-  description: Warning that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
+  description: Note that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
     a key change.
   returned: success
   type: str
@@ -241,8 +241,7 @@ def main() -> None:
             module.check_mode,
             options["seal_type"],
         )
-        for warning in fetched.list_warnings():
-            module.warn(warning)
+        module.report(*fetched.list_remarks())
         # Ansible ends the play if the earlier key `unreachable` is not empty.
         return with_earlier_keys(fetched.to_dict(), {} if fetched.unreachable else RESULTS["vault_snapshot_fetch"])
 

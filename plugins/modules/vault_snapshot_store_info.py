@@ -105,6 +105,7 @@ from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.renamed import RESULTS
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import describe_ignored
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.listing import (
     describe_missing,
@@ -124,8 +125,7 @@ def main() -> None:
     def action() -> dict[str, object]:
         stores = [open_store(options) for options in module.params["stores"]]
         summary = summarize_stores(stores, module.params["limit"], datetime.now(timezone.utc), module.params["events"])
-        for warning in describe_missing(stores) + describe_ignored(stores):
-            module.warn(warning)
+        module.report(*map(Note, describe_missing(stores) + describe_ignored(stores)))
         return {"changed": False, **summary}
 
     module.run(action)

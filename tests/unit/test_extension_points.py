@@ -115,8 +115,8 @@ class TestNewStore:
     def test_goes_into_a_kit(self, load: Load) -> None:
         kit = load("vault.backup.recovery_kit")
         assert kit.drop_backup_options({**BOX, "shelf": "top"}) == BOX
-        assert list(kit.collect_warnings({**BOX, "box_password": "p"}, "")) == []
-        assert "expire" in next(kit.collect_warnings({**BOX, "box_token": "t"}, ""))
+        assert list(kit.describe_access({**BOX, "box_password": "p"}, "")) == []
+        assert "expire" in next(kit.describe_access({**BOX, "box_token": "t"}, ""))
 
     def test_keeps_its_secrets(self, load: Load) -> None:
         assert "open-sesame" not in load("services.desired_state").format_for_diff({"box_token": "open-sesame"})

@@ -51,6 +51,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.log
     drop_repeated,
     find_key_shares,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import is_controller
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import mask_result, validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.piped_options import PipingAction
@@ -192,7 +193,7 @@ def settle_diff(given: Options) -> Options:
     for name in ("old", "new"):
         request = Request.parse(str(given.get(name) or ""))
         if namesake := find_namesake(request.text, controller_path):
-            settled[name] = settle_namesake(request, namesake, given.get("stores") or [], Display().warning).text
+            settled[name] = settle_namesake(request, namesake, given.get("stores") or [], run_state.report).text
         elif "/" in request.text and not is_url(request.text):
             settled[name] = read_request(request.text, controller_path, has_store=True).text
     return settled

@@ -15,11 +15,12 @@ from typing import TYPE_CHECKING, Any, TextIO
 from ..base.disk.files import read_regular
 from ..base.errors import ConfigError, CustodesError, FileError
 from ..services.config import enable_site_packages, read_config, switch_to_directory_owner, use_agent_proxies
-from .snapshot import CONFIG, FAILED, OK
+from .snapshot import CONFIG
 
 if TYPE_CHECKING:
     import argparse
 
+    from ..report.model import Remark
     from ..vault.catalog.kit_record import KitRecord
 
 _REQUEST = {
@@ -54,6 +55,7 @@ class RecordKit:
         """
         enable_site_packages()
         from ..base.untrusted import DataError, load_json  # noqa: PLC0415
+        from ..report.outcome import REMARKS, Outcome  # noqa: PLC0415
         from ..vault.backup.settings import Settings  # noqa: PLC0415
         from ..vault.catalog.kit_record import describe_kit, write_everywhere  # noqa: PLC0415 - detection runs without hvac
 
@@ -72,26 +74,28 @@ class RecordKit:
             raise ConfigError(f"Cannot use the record: {error}. Nothing was changed.") from error
         stores = [destination.store for destination in settings.destinations]
         # The notes come first, because a former store may be a current one under another name.
-        warnings = _leave_notes(former, record, [store.label for store in stores])
+        remarks = _leave_notes(former, record, [store.label for store in stores])
         has_changed, problems = write_everywhere(stores, record, time.time())
         if settings.metrics_file and not problems:
             _end_alert(str(settings.metrics_file))
-        out.write(json.dumps({"changed": has_changed, "problems": problems, "warnings": warnings}) + "\n")
-        return FAILED if problems else OK
+        result = {"changed": has_changed, "problems": problems, REMARKS: [remark.to_dict() for remark in remarks]}
+        out.write(json.dumps(result) + "\n")
+        return Outcome(remarks, " ".join(problems)).exit_code
 
 
-def _leave_notes(former: list[dict[str, Any]], record: KitRecord, moved_to: list[str]) -> list[str]:
+def _leave_notes(former: list[dict[str, Any]], record: KitRecord, moved_to: list[str]) -> list[Remark]:
+    from ..report.model import OpenPoint  # noqa: PLC0415
     from ..vault.catalog.kit_record import explain_missing_note, leave_note  # noqa: PLC0415
     from ..vault.stores.identity import identify  # noqa: PLC0415
 
-    warnings = []
+    remarks: list[Remark] = []
     for store in former:
         use_agent_proxies(store)
         try:
             leave_note(store, record, moved_to, time.time())
         except FileError as error:
-            warnings.append(explain_missing_note(identify(store).label, error))
-    return warnings
+            remarks.append(OpenPoint(explain_missing_note(identify(store).label, error)))
+    return remarks
 
 
 def _end_alert(path: str) -> None:

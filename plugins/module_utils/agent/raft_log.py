@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 from ..base.errors import ConfigError, CustodesError, FileError
 from ..base.text import escape_line
 from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
-from .snapshot import CONFIG, FAILED, OK
+from .snapshot import CONFIG
 
 if TYPE_CHECKING:
     import argparse
@@ -45,6 +45,7 @@ class RaftLog:
         enable_site_packages()
         # Each command imports its own dependencies: detection must run without hvac.
         from ..base.disk.run_lock import locked  # noqa: PLC0415
+        from ..report.outcome import Outcome  # noqa: PLC0415
         from ..vault.backup.log_node import OwnNode  # noqa: PLC0415
         from ..vault.raft_log.service import Service  # noqa: PLC0415
         from ..vault.raft_log.status import Mailbox  # noqa: PLC0415
@@ -71,7 +72,7 @@ class RaftLog:
                 report("The host has replaced a file that this service reads. systemd restarts the service.")
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}") from error
-        return OK
+        return Outcome().exit_code
 
 
 def watch_mounts(config: Mapping[str, Any]) -> Callable[[], bool]:
@@ -94,13 +95,14 @@ def _is_deleted(path: str) -> bool:
 
 
 def _prove(mailbox: Mailbox, out: TextIO) -> int:
-    from ..vault.raft_log.proof import Outcome, wait_until  # noqa: PLC0415
+    from ..report.outcome import Outcome  # noqa: PLC0415
+    from ..vault.raft_log import proof  # noqa: PLC0415
 
-    wait_until(lambda: not mailbox.find_silence(time.time()), START_SECONDS)
+    proof.wait_until(lambda: not mailbox.find_silence(time.time()), START_SECONDS)
     try:
         answer = mailbox.request_proof()
     except FileError as error:
-        answer = Outcome("failed", str(error))._asdict()
-    is_ok = answer["result"] != "failed"
-    out.write(json.dumps({"ok": is_ok, **answer}, sort_keys=True) + "\n")
-    return OK if is_ok else FAILED
+        answer = proof.Outcome("failed", str(error))._asdict()
+    outcome = Outcome(failure="The proof has failed." if answer["result"] == "failed" else "")
+    out.write(json.dumps({"ok": outcome.is_success, **answer}, sort_keys=True) + "\n")
+    return outcome.exit_code

@@ -18,6 +18,8 @@ from ..services.config import enable_site_packages, read_config, switch_to_direc
 if TYPE_CHECKING:
     import argparse
 
+    from ..report.model import Remark
+
 
 class ServerFiles:
     """(Internal) Store the program and the plugins of the server for protect_vault."""
@@ -61,11 +63,17 @@ def _upload(
 
     changed, stored = False, set()
     notes: list[str] = []
+    remarks: list[Remark] = []
     for store in parse_stores(config.get("destinations"), "destinations"):
         for sha256, file in files.items():
             try:
                 changed |= upload(
-                    store, file, sha256, notes.append, reads_back=options.read_back, check_mode=options.check
+                    store,
+                    file,
+                    sha256,
+                    remarks.append,
+                    reads_back=options.read_back,
+                    check_mode=options.check,
                 )
                 stored.add(sha256)
             except (CustodesError, OSError) as error:
@@ -74,4 +82,5 @@ def _upload(
             notes += iter_exposures(store, files)
         except CustodesError as error:
             notes.append(f"Cannot check the earlier uploads for secrets: {error}")
+    notes += map(str, remarks)
     return {"changed": changed, "stored": sorted(stored), "notes": list(map(Redactor(config).text, notes))}

@@ -21,12 +21,12 @@ from ..services.config import enable_site_packages, read_config, switch_to_direc
 if TYPE_CHECKING:
     import argparse
 
+    from ..report.model import Remark
     from ..vault.backup.job import Report
     from ..vault.backup.settings import Settings
+    from ..vault.snapshot.manifest import Manifest
 
 CONFIG = "/etc/custodes/snapshot.json"
-
-OK, FAILED = 0, 1
 
 
 class Snapshot:
@@ -88,7 +88,8 @@ class Snapshot:
         if options.store:
             raise ConfigError("--store is only for list, verify, fetch and diff. A backup uses the configured stores.")
         from ..notify import heartbeat  # noqa: PLC0415
-        from ..vault.backup.restore_schedule import check_schedule  # noqa: PLC0415
+        from ..report.journal import format_remarks  # noqa: PLC0415
+        from ..report.outcome import Outcome  # noqa: PLC0415
         from ..vault.backup.settings import Settings  # noqa: PLC0415
         from ..vault_api.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
 
@@ -111,7 +112,7 @@ class Snapshot:
                 out.write(f"{options.config} is valid.\n")
             else:
                 out.write(_write_recovery_kit(options.recovery_kit, settings.vault, config["destinations"]))
-            return OK
+            return Outcome().exit_code
         if options.accept_flagged:
             config["accept_flagged"] = True
         switch_to_directory_owner(config.get("state_directory"))
@@ -119,23 +120,30 @@ class Snapshot:
         signal.signal(signal.SIGTERM, _handle_sigterm)
         try:
             report = cls.back_up(config, environ)
-        except BaseException:
-            if warning := heartbeat.ping(heartbeat_options, success=False):
-                sys.stderr.write(f"Warning: {warning}\n")
+        except BaseException as error:
+            for line in format_remarks(heartbeat.send(heartbeat_options, Outcome(failure=type(error).__name__))):
+                sys.stderr.write(f"{line}\n")
             raise
-        is_healthy = report.ok
-        if heartbeat_options and report.ok and report.snapshot:
-            stores = [destination.store for destination in Settings.from_config(config, environ).destinations]
-            problems = check_schedule(stores, report.snapshot, time.time()), cls.check_archive(config, options.config)
-            for problem in filter(None, problems):
-                report.warnings.append(f"The heartbeat reports a failure. {problem}")
-                is_healthy = False
+        if heartbeat_options and report.result == "success" and report.snapshot:
+            settings = Settings.from_config(config, environ)
+            report.remarks += _check_other_jobs(settings, report.snapshot, cls.check_archive(config, options.config))
         # A standby skips the run. Its ping would hide a leader that takes no snapshot.
-        if report.result != "skipped" and (warning := heartbeat.ping(heartbeat_options, success=is_healthy)):
-            report.warnings.append(warning)
+        if report.result != "skipped":
+            report.remarks += heartbeat.send(heartbeat_options, report.outcome)
         result = with_earlier_keys(report.to_dict(), RESULTS["vault_snapshot_backup"])
         out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else format_report(result))
-        return OK if report.ok else FAILED
+        return report.outcome.exit_code
+
+
+def _check_other_jobs(settings: Settings, newest: Manifest, archive_problem: Optional[str]) -> list[Remark]:
+    """The restore test and the log archive have no heartbeat of their own."""
+    from ..report.model import OpenPoint  # noqa: PLC0415
+    from ..vault.backup.restore_schedule import check_schedule  # noqa: PLC0415
+    from ..vault.node.agent.messages import OTHER_JOB  # noqa: PLC0415
+
+    stores = [destination.store for destination in settings.destinations]
+    problems = [check_schedule(stores, newest, time.time()), archive_problem]
+    return [OpenPoint(f"{OTHER_JOB} {problem}") for problem in problems if problem]
 
 
 def _check_login(settings: Settings) -> None:
@@ -154,13 +162,14 @@ def _check_login(settings: Settings) -> None:
 
 def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
     """Write the recovery kit, and return the next steps for the operator. Raises ConfigError."""
+    from ..report.journal import format_remarks  # noqa: PLC0415
     from ..vault.backup.recovery_kit import write_kit  # noqa: PLC0415
 
     try:
-        warnings = write_kit(directory, vault, destinations)
+        notes = write_kit(directory, vault, destinations)
     except CustodesError as error:
         raise ConfigError(str(error)) from error
-    return "".join(f"Warning: {warning}\n" for warning in warnings) + (
+    return "".join(f"{line}\n" for line in format_remarks(notes)) + (
         f"Created {directory}. It may contain the credentials of the snapshot store. Next:\n"
         "  1. Move the directory to the Ansible controller, and fill in the lines marked TODO in recovery.yml.\n"
         "  2. Move its secrets to secrets.yml, as its first lines describe: ansible-vault create secrets.yml\n"
@@ -174,6 +183,9 @@ def _handle_sigterm(_number: int, _frame: Optional[FrameType]) -> None:
 
 def format_report(report: Mapping[str, Any]) -> str:
     """Format a run's report for a terminal or the journal."""
+    from ..report.journal import format_remarks  # noqa: PLC0415
+    from ..report.model import load_remark  # noqa: PLC0415
+
     snapshot = report["snapshot"] or {}
     name = f" {snapshot['name']}" if snapshot else ""
     lines = [f"Snapshot{name}: {report['result']}, {report['duration']:.1f} s"]
@@ -184,8 +196,7 @@ def format_report(report: Mapping[str, Any]) -> str:
         status = "verified" if destination["verified"] else "no new snapshot"
         kept = "number of kept snapshots unknown" if destination["kept"] is None else f"{destination['kept']} kept"
         lines.append(f"  {destination['label']}: {status}, {kept}, {len(destination['pruned'])} pruned")
-        lines += [f"    {destination['prune_problem']}"] if destination["prune_problem"] else []
     lines += [f"  {report['skipped']}"] if report["skipped"] else []
-    lines += [f"  Warning: {warning}" for warning in report["warnings"]]
+    lines += [f"  {line}" for line in format_remarks(map(load_remark, report["remarks"]))]
     lines += [f"  {report['problem']}"] if report["problem"] else []
     return "\n".join(map(escape_line, lines)) + "\n"

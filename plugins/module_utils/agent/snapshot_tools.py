@@ -11,12 +11,15 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any, Optional, TextIO
+from typing import Any, NamedTuple, Optional, TextIO
 
 from ..base.disk.files import explain, read_secret
 from ..base.disk.paths import discard_tree, make_directory, make_temporary_directory
 from ..base.errors import ConfigError, CustodesError, StoreError
 from ..base.text import escape_line
+from ..report.journal import format_remarks
+from ..report.model import Note
+from ..report.outcome import REMARKS, Outcome
 from ..services.config import read_config
 from ..vault.catalog import diff
 from ..vault.catalog.choice import CANDIDATES
@@ -30,8 +33,13 @@ from ..vault.stores.base import Store
 from ..vault.stores.metered import MeteredStore
 from ..vault.stores.options import is_url, locate_snapshot, parse_store, parse_stores
 
-Result = tuple[dict[str, Any], list[str]]
-"""The JSON result with the field ``ok``, and the lines for a terminal."""
+
+class Result(NamedTuple):
+    """The fields for JSON, the lines for a terminal, and the end of an action. The lines include a failure."""
+
+    fields: dict[str, Any]
+    lines: list[str]
+    outcome: Outcome = Outcome()
 
 
 @contextmanager
@@ -52,7 +60,7 @@ def _list(stores: Sequence[Store], options: Any) -> Result:
             lines = [f"{line[: -len(store.label)]}{number}" if line.endswith(store.label) else line for line in lines]
         lines += [f"Store {number} is {store.label}" for number, store in enumerate(stores, 1)]
     problems = [one["problem"] for one in result["stores"] if one["problem"]]
-    return {**result, "ok": not problems}, lines + problems
+    return Result(result, lines + problems, Outcome(failure=" ".join(problems)))
 
 
 def _verify(stores: Sequence[Store], options: Any) -> Result:
@@ -71,7 +79,8 @@ def _verify(stores: Sequence[Store], options: Any) -> Result:
         except (CustodesError, OSError) as error:
             copies.append({"store": store.label, "name": name, "problem": str(error)})
     lines = [f"{one['store']}: {one['problem'] or str(one['name']) + ' is valid'}" for one in copies]
-    return {"copies": copies, "notes": notes, "ok": not any(one["problem"] for one in copies)}, lines + notes
+    failure = " ".join(one["problem"] for one in copies if one["problem"])
+    return Result({"copies": copies, "notes": notes}, lines, Outcome([Note(text) for text in notes], failure))
 
 
 def _judge(fetched: FetchResult) -> tuple[list[str], list[str]]:
@@ -80,7 +89,7 @@ def _judge(fetched: FetchResult) -> tuple[list[str], list[str]]:
     foreign = [one for one in fetched.newer_foreign if not cluster or cluster_in_name(one["name"]) != cluster]
     notes = [f"{one['name']}: {one['problem']}" for one in foreign]
     notes += [describe_foreign(fetched.copy)] if fetched.manifest is None else []
-    findings = [f"{one['name']}: {one['problem']}" for one in fetched.rejected] + fetched.warnings
+    findings = [f"{one['name']}: {one['problem']}" for one in fetched.rejected] + fetched.doubts
     return [text for text in findings if text not in notes], notes + fetched.ignored
 
 
@@ -89,12 +98,12 @@ def _fetch(stores: Sequence[Store], options: Any) -> Result:
     if (options.dest or "").endswith("/"):
         make_directory(dest)
     fetched = fetch_state(stores, Request.parse(name), dest, CANDIDATES)
-    lines = [f"Warning: {text}" for text in fetched.list_warnings()]
-    lines += fetched.ignored
-    result = {**fetched.to_dict(), "warnings": fetched.warnings, "ok": True}
     if fetched.replay:
-        return result, [*lines, f"{fetched.path} is {fetched.title}. Only a forced restore accepts it."]
-    return result, [*lines, f"{fetched.path} is a verified copy from {fetched.copy.store.label}."]
+        verdict = f"{fetched.path} is {fetched.title}. Only a forced restore accepts it."
+    else:
+        verdict = f"{fetched.path} is a verified copy from {fetched.copy.store.label}."
+    notes = [*fetched.list_remarks(), *map(Note, fetched.ignored)]
+    return Result(dict(fetched.to_dict()), [verdict], Outcome(notes))
 
 
 def _diff(stores: Sequence[Store], options: Any) -> Result:
@@ -103,7 +112,7 @@ def _diff(stores: Sequence[Store], options: Any) -> Result:
     with _make_work_directory(options.dest) as directory:
         result = diff.compare(list(zip(searched, map(Request.parse, options.names or [PREVIOUS, LATEST]))), directory)
     lines = [" to ".join(result["snapshots"]), *result.pop("table")]
-    return {**result, "ok": True}, lines
+    return Result(result, lines)
 
 
 _ACTIONS: Mapping[str, tuple[Callable[[Sequence[Store], Any], Result], int]] = {
@@ -173,8 +182,12 @@ def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
     stores: list[Any] = _open_stores(options, environ)
     with _open_progress_bar() as progress:
         try:
-            result, lines = action([MeteredStore(x, getattr(progress, "update", int)) for x in stores], options)
+            fields, lines, outcome = action(
+                [MeteredStore(x, getattr(progress, "update", int)) for x in stores], options
+            )
         except (CustodesError, OSError) as error:
-            result, lines = {"ok": False, "problem": str(error)}, [str(error)]
+            fields, lines, outcome = Result({"problem": str(error)}, [str(error)], Outcome(failure=str(error)))
+    result = {**fields, "ok": outcome.is_success, REMARKS: [remark.to_dict() for remark in outcome.remarks]}
+    lines += format_remarks(outcome.remarks)
     out.write((json.dumps(result, sort_keys=True) if options.json else "\n".join(map(escape_line, lines))) + "\n")
-    return 0 if result["ok"] else 1
+    return outcome.exit_code

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 from ..base.errors import BusyError, ConfigError, CustodesError
 from ..base.text import escape_line
 from ..services.config import enable_site_packages, read_config, switch_to_directory_owner
-from .snapshot import CONFIG, FAILED, OK, Snapshot
+from .snapshot import CONFIG, Snapshot
 
 if TYPE_CHECKING:
     import argparse
@@ -66,6 +66,7 @@ class Standby:
     def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
         enable_site_packages()
+        from ..report.journal import format_remarks  # noqa: PLC0415
         from ..vault.backup.standby import run_standby  # noqa: PLC0415 - detection must run without hvac
 
         config = read_config(options.config, environ)
@@ -74,6 +75,6 @@ class Standby:
             report = run_standby(config)
         except CustodesError as error:
             raise ConfigError(str(error)) from error
-        lines = [report.summary, *(f"Warning: {warning}" for warning in report.warnings), *report.problems]
+        lines = [report.summary, *format_remarks(report.remarks), *report.problems]
         out.write("\n".join(map(escape_line, lines)) + "\n")
-        return FAILED if report.problems else OK
+        return report.outcome.exit_code

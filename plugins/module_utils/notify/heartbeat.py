@@ -13,6 +13,8 @@ from typing import Any, Optional
 
 from ..base.errors import ConfigError
 from ..net import transport
+from ..report.model import OpenPoint, Remark
+from ..report.outcome import Outcome
 
 ATTEMPTS, TIMEOUT = 2, 5.0
 """Number of attempts, and the time limit of each attempt in seconds."""
@@ -41,8 +43,14 @@ def validate(options: Any) -> None:
         raise ConfigError("Configuration option 'heartbeat.proxy' must be an http:// URL, and needs an https:// url.")
 
 
+def send(options: Any, outcome: Outcome) -> list[Remark]:
+    """Report the end of a job. Return an open point if the service has not got the ping."""
+    problem = ping(options, success=outcome.is_success)
+    return [OpenPoint(problem)] if problem else []
+
+
 def ping(options: Any, *, success: bool) -> Optional[str]:
-    """Report the result of a job. Return a warning without the URL if that fails, otherwise None. Never raise."""
+    """Request the URL. Return the problem without the URL if that fails, otherwise None. Never raise."""
     try:
         validate(options)
     except ConfigError as error:
@@ -57,7 +65,7 @@ def ping(options: Any, *, success: bool) -> Optional[str]:
         problem = _send(url, options)
         if problem is None:
             return None
-    return f"Cannot send the heartbeat: {problem} The job is not affected. Check the heartbeat option and that service."
+    return f"Cannot send the heartbeat: {problem} Check the heartbeat option and that service."
 
 
 def _send(url: str, options: Mapping[str, Any]) -> Optional[str]:

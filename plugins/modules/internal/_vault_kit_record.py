@@ -56,6 +56,8 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import DataError, load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint, load_remark
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import REMARKS
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.program import AGENT
 
 
@@ -79,9 +81,9 @@ def _record(module: SecurityDrModule) -> dict[str, Any]:
         return {"changed": False, "problems": []}
     result = _ask_agent(module)
     for problem in result["problems"]:
-        module.warn(f"Cannot record the kit, so its copies may be misjudged until protect_vault succeeds. {problem}")
-    for warning in result.pop("warnings", ()):
-        module.warn(warning)
+        text = f"Cannot record the kit, so its copies may be misjudged until protect_vault succeeds. {problem}"
+        module.report(OpenPoint(text))
+    module.report(*map(load_remark, result.pop(REMARKS, ())))
     return result
 
 

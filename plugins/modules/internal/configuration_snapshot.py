@@ -41,12 +41,6 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-problems:
-  description: Warnings of the stores.
-  returned: success
-  type: list
-  elements: str
-  sample: []
 copies:
   description: The current copy in each store.
   returned: success
@@ -66,7 +60,7 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule({**STORES_SPEC, "directory": {"type": "path", "required": True}}, vault=False)
     options = module.params
-    module.run(lambda: save(options["stores"], Path(options["directory"]), check_mode=module.check_mode))
+    module.run(lambda: save(options["stores"], Path(options["directory"]), module.report, check_mode=module.check_mode))
 
 
 if __name__ == "__main__":

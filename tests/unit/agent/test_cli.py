@@ -16,6 +16,8 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.journal import parse_remarks
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import Report
 
@@ -74,10 +76,10 @@ def test_success_is_printed_in_a_few_lines(agent: Agent) -> None:
         make_upload("/var/backups/vault"),
         make_upload("s3://b/p", verified=False, kept=None, pruned=[]),
     ]
-    agent.report.warnings = ["s3://b/p, which is optional, failed"]
+    agent.report.remarks = [Note("s3://b/p, which is optional, failed")]
     code, out, err = agent("--once")
     assert (code, err) == (0, "")
-    headline, size, verified, failed, warning = out.splitlines()
+    headline, size, verified, failed, note = out.splitlines()
     assert "prod-20261124T020000Z.snap: success" in headline
     assert re.findall(r"\d+", size) == ["4096", "77", "8"]
     assert "/var/backups/vault: verified" in verified
@@ -85,7 +87,16 @@ def test_success_is_printed_in_a_few_lines(agent: Agent) -> None:
     assert "s3://b/p" in failed
     assert "verified" not in failed
     assert "None" not in failed
-    assert agent.report.warnings[0] in warning
+    assert parse_remarks(note) == agent.report.remarks
+
+
+def test_open_point_fails_a_backup_that_has_stored_its_snapshot(agent: Agent) -> None:
+    agent.report.remarks = [Note("Nothing is wrong."), OpenPoint("Cannot delete old snapshots.")]
+    code, out, _err = agent("--once")
+    assert (code, parse_remarks(out)) == (1, agent.report.remarks[::-1])
+    result = json.loads(agent("--once", "--json")[1])
+    assert (result["result"], result["ok"]) == ("success", False)
+    assert [remark["kind"] for remark in result["remarks"]] == ["note", "open_point"]
 
 
 @pytest.mark.parametrize(("result", "code"), [("success", 0), ("skipped", 0), ("failed", 1), ("flagged", 1)])
@@ -178,7 +189,7 @@ def test_recovery_kit_has_the_bucket_and_the_certificates(agent: Agent, tmp_path
 
 
 def test_recovery_kit_warns_if_all_snapshots_are_on_the_backup_host(agent: Agent, tmp_path: Path) -> None:
-    assert "Warning: The backup has no bucket" in agent("--recovery-kit", str(tmp_path / "kit"))[1]
+    assert "Note: The backup has no bucket" in agent("--recovery-kit", str(tmp_path / "kit"))[1]
 
 
 def test_recovery_kit_has_the_tls_server_name(agent: Agent, tmp_path: Path) -> None:

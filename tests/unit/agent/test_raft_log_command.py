@@ -59,7 +59,8 @@ def test_the_heartbeat_reports_the_archive_and_the_snapshot_succeeds(
     if age is not None:
         mailbox.directory.mkdir()
         mailbox.write("status", at=time.time() - age, problems=problems)
-    assert host.run("snapshot", "--once", "--json")[0] == 0
+    code, out = host.run("snapshot", "--once", "--json")
+    assert (code, json.loads(out)["result"]) == (0 if is_healthy else 1, "success")
     assert pings == [is_healthy]
 
 

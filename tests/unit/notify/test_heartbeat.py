@@ -16,6 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import transport
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import heartbeat
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, OpenPoint, Remark
 from ansible_collections.custodes.security_dr.plugins.module_utils.services import desired_state
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.config import read_config
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import job
@@ -32,12 +33,14 @@ def count_pings(service: Receiver) -> tuple[int, int]:
     return len(service.arrived("private")), len(service.arrived("private/fail"))
 
 
-def back_up(service: Receiver, directory: Path, monkeypatch: pytest.MonkeyPatch, result: str) -> tuple[int, str]:
+def back_up(
+    service: Receiver, directory: Path, monkeypatch: pytest.MonkeyPatch, result: str, *remarks: Remark
+) -> tuple[int, str]:
     def run_job(config: dict[str, Any], _environ: object, **_options: object) -> job.Report:
         assert "heartbeat" not in config
         if result == "stopped":
             raise SystemExit
-        return job.Report(result, "")
+        return job.Report(result, "", remarks=list(remarks))
 
     monkeypatch.setattr(job, "run_job", run_job)
     monkeypatch.setattr(snapshot.signal, "signal", lambda *_arguments: None)
@@ -57,6 +60,19 @@ def test_only_a_real_backup_reports_success(
     assert count_pings(service) == pings
 
 
+@pytest.mark.parametrize(("remark", "code", "pings"), [(Note("x"), 0, (1, 0)), (OpenPoint("x"), 1, (0, 1))])
+def test_heartbeat_and_exit_code_agree(
+    service: Receiver,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    remark: Remark,
+    code: int,
+    pings: tuple[int, int],
+) -> None:
+    assert back_up(service, tmp_path, monkeypatch, "success", remark)[0] == code
+    assert count_pings(service) == pings
+
+
 def test_stopped_backup_reports_a_failure(service: Receiver, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(SystemExit):
         back_up(service, tmp_path, monkeypatch, "stopped")
@@ -65,14 +81,14 @@ def test_stopped_backup_reports_a_failure(service: Receiver, tmp_path: Path, mon
 
 @pytest.mark.parametrize("status", [HANG, CLOSE, 302, 404, 500])
 @pytest.mark.slow
-def test_unavailable_service_is_only_a_warning(
+def test_unavailable_service_is_an_open_point(
     service: Receiver, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, status: int | str
 ) -> None:
     monkeypatch.setattr(heartbeat, "TIMEOUT", 0.1)
     service.answer("private", status)
     code, output = back_up(service, tmp_path, monkeypatch, "success")
-    assert code == 0
-    assert "Warning: Cannot send the heartbeat: 127.0.0.1:" in output
+    assert code == 1
+    assert "Open point: Cannot send the heartbeat: 127.0.0.1:" in output
     assert "private" not in output
 
 
@@ -97,10 +113,10 @@ def test_ping_for_an_unknown_check_is_reported(monkeypatch: pytest.MonkeyPatch) 
     "options",
     ["https://a/private", {"url": "a/private"}, {"uri": "https://a/private"}, {"url": "http://a", "proxy": "http://b"}],
 )
-def test_invalid_options_are_only_a_warning(options: Any) -> None:
-    warning = str(heartbeat.ping(options, success=True))
-    assert "Configuration option 'heartbeat" in warning
-    assert "private" not in warning
+def test_invalid_options_are_reported_without_the_url(options: Any) -> None:
+    problem = str(heartbeat.ping(options, success=True))
+    assert "Configuration option 'heartbeat" in problem
+    assert "private" not in problem
 
 
 def test_url_is_a_secret(tmp_path: Path) -> None:

@@ -18,7 +18,7 @@ import shutil
 import tarfile
 import tempfile
 import zlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import IO, Any
@@ -26,6 +26,7 @@ from typing import IO, Any
 from ...base.disk.files import new_file, read_json
 from ...base.disk.paths import make_directory, make_temporary_directory
 from ...base.errors import ConfigurationError, CustodesError, FileError
+from ...report.model import Remark
 from ..catalog.copies import list_copies, sort_newest_first
 from ..snapshot.manifest import FORMAT, Manifest
 from ..stores import open_store
@@ -73,14 +74,15 @@ def _check_name(name: str) -> str:
     return name
 
 
-def save(stores: Sequence[Mapping[str, Any]], directory: Path, *, check_mode: bool) -> dict[str, Any]:
+def save(
+    stores: Sequence[Mapping[str, Any]], directory: Path, report: Callable[[Remark], None], *, check_mode: bool
+) -> dict[str, Any]:
     """Store the archives ``HOST.tar.gz`` in a directory as one snapshot. Raises ConfigurationError and FileError."""
     opened, archives = [_open(one, "age_recipients") for one in stores], sorted(directory.glob("*.tar.gz"))
     if not archives:
         raise ConfigurationError(f"{directory} has no archive of a host. Nothing was stored.")
     now = datetime.now(timezone.utc)
     name, copies, changed = f"configuration-{now:%Y%m%dT%H%M%SZ}.snap", [], False
-    warnings: list[str] = []
     # Not through base/: the file has no name.
     with tempfile.TemporaryFile(dir=directory) as file:
         try:
@@ -116,9 +118,9 @@ def save(stores: Sequence[Mapping[str, Any]], directory: Path, *, check_mode: bo
                 file.seek(0)
                 with store.writer(name) as writer:
                     shutil.copyfileobj(file, writer, _CHUNK)
-                verify_new_copy(store, name, digest.hexdigest(), True, warnings.append)
+                verify_new_copy(store, name, digest.hexdigest(), True, report)
                 store.write_manifest(name, manifest)
-    return {"changed": changed, "copies": copies, "problems": warnings}
+    return {"changed": changed, "copies": copies}
 
 
 def fetch(stores: Sequence[Mapping[str, Any]], name: str, directory: Path) -> dict[str, Any]:

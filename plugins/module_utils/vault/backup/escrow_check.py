@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from ...base.errors import FileError
 from ...net.deadline import run_within
+from ...report.model import Note, Remark
 from ..catalog.escrows import Escrow, Fit, find_best, list_escrows
 from ..catalog.evidence import read_trials
 from ..catalog.proven import Trial, find_escrow_proofs
@@ -28,7 +29,7 @@ class EscrowCheck(NamedTuple):
     """The result. `is_outdated` is None if no escrow snapshot was found, or if that is not known."""
 
     is_outdated: bool | None = None
-    warnings: Sequence[str] = ()
+    remarks: Sequence[Remark] = ()
 
 
 def check_escrow(
@@ -41,24 +42,24 @@ def check_escrow(
     if newest.get("seal_type") == "shamir":
         return EscrowCheck()
     escrows: list[Escrow] = []
-    warnings: list[str] = []
+    remarks: list[Remark] = []
     for store in stores:
         try:
             problem = run_within(partial(_collect, store, now, escrows), _SECONDS)
         except FileError as error:
             problem = str(error)
         if problem:
-            warnings.append(f"Cannot check the escrow snapshots in {store.label}: {problem}")
+            remarks.append(Note(f"Cannot check the escrow snapshots in {store.label}: {problem}"))
     best = find_best(escrows, newest.get("cluster_id"), get_passport(newest))
     if best and best[1] is not Fit.CURRENT:
         proofs = find_escrow_proofs(_read_evidence(evidence), newest, now.timestamp())
         best = find_best(escrows, newest.get("cluster_id"), get_passport(newest), proofs)
     if best is None:
-        return EscrowCheck(None, [*warnings, *_report_new_keys(newest, previous)])
+        return EscrowCheck(None, [*remarks, *_report_new_keys(newest, previous)])
     escrow, fit = best
     if fit is not Fit.CURRENT:
-        warnings.append(f"The escrow snapshot {escrow.location} {fit.value}. {_ADVICE}")
-    return EscrowCheck(None if fit is Fit.UNKNOWN else fit.is_outdated, warnings)
+        remarks.append(Note(f"The escrow snapshot {escrow.location} {fit.value}. {_ADVICE}"))
+    return EscrowCheck(None if fit is Fit.UNKNOWN else fit.is_outdated, remarks)
 
 
 def _collect(store: Store, now: datetime, escrows: list[Escrow]) -> None:
@@ -77,10 +78,11 @@ def _read_evidence(stores: Sequence[Store]) -> list[Trial]:
     return [] if problem else trials
 
 
-def _report_new_keys(newest: Manifest, previous: Manifest | None) -> list[str]:
+def _report_new_keys(newest: Manifest, previous: Manifest | None) -> list[Remark]:
     """The backup cannot see an escrow snapshot in a store of its own, so it reports the change itself, once."""
     now, before = get_passport(newest), get_passport(previous or {})
     keys_before = (before["root_key_mark"], before["recovery_key_mark"])
     if not before["root_key_mark"] or keys_before == (now["root_key_mark"], now["recovery_key_mark"]):
         return []
-    return [f"The keys of the cluster have changed. An escrow snapshot in another store is now outdated. {_ADVICE}"]
+    text = "The keys of the cluster have changed. An escrow snapshot in another store is now outdated."
+    return [Note(f"{text} {_ADVICE}")]

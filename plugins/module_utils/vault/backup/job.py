@@ -30,6 +30,8 @@ from ...base.errors import (
 )
 from ...base.host import textfile
 from ...base.untrusted import MAX_ITEMS, sanitize
+from ...report.model import Note, OpenPoint, Remark
+from ...report.outcome import REMARKS, Outcome
 from ...vault_api.client import BALANCER_TRIES, VaultClient
 from ...vault_api.connection import Connection
 from ...vault_api.login import auth
@@ -103,7 +105,7 @@ class Report:
     Attributes:
         result: one of metrics.RESULTS.
         problem: reason for the failure and the next step, or None if the run succeeded or was skipped.
-        warnings: problems that do not fail the run.
+        remarks: the open points and the notes.
         started_at: start time, UTC, ISO 8601.
         duration: duration in seconds.
         snapshot: manifest of the snapshot, None if the download failed. `destinations` lists the stores that hold it.
@@ -117,7 +119,7 @@ class Report:
     result: str
     started_at: str
     problem: str | None = None
-    warnings: list[str] = field(default_factory=list)
+    remarks: list[Remark] = field(default_factory=list)
     duration: float = 0.0
     snapshot: Manifest | None = None
     destinations: list[dict[str, Any]] = field(default_factory=list)
@@ -131,13 +133,15 @@ class Report:
         self.result, self.problem, self.error_type = "failed", str(error), type(error).__name__
 
     @property
-    def ok(self) -> bool:
-        """Whether the run needs no operator attention."""
-        return self.result in ("success", "skipped")
+    def outcome(self) -> Outcome:
+        """The end of the run. A run with the result ``success`` can still have open points."""
+        is_done = self.result in ("success", "skipped")
+        return Outcome(self.remarks, "" if is_done else self.problem or self.result)
 
     def to_dict(self) -> dict[str, Any]:
         """Return the report as JSON-compatible values."""
-        return {"ok": self.ok, **asdict(self)}
+        remarks = [remark.to_dict() for remark in self.remarks]
+        return {"ok": self.outcome.is_success, **asdict(self), REMARKS: remarks}
 
 
 def run_job(
@@ -231,7 +235,7 @@ class _Run:
         except NewerFormatError as error:
             self.state_error = error
         except FileError as error:
-            self.report.warnings.append(f"{error} The state was reset.")
+            self.report.remarks.append(Note(f"{error} The state was reset."))
         self.uploads = [
             one for one in self.uploads if self.state.is_due(one.label, one.destination.interval, self.started)
         ]
@@ -245,7 +249,7 @@ class _Run:
             self._run_backup(check)
         except CustodesError as error:
             self.report.fail(error)
-        self.report.warnings += [warning for upload in self.uploads for warning in upload.warnings]
+        self.report.remarks += [remark for upload in self.uploads for remark in upload.remarks]
         self.report.destinations = [upload.to_dict() for upload in self.uploads]
 
     def _run_backup(self, check: bool) -> None:
@@ -304,7 +308,7 @@ class _Run:
         for upload in self.uploads:
             if upload.verified:
                 newest = set(self.state.own_generations.get(upload.label, {}).values())
-                if self.report.ok:
+                if self.report.result == "success":
                     own_names = set(self.state.own_snapshots[upload.label])
                     forget = partial(self._forget, upload.label)
                     upload.maintain(partial(upload.prune, requested_at, self.line, own_names, forget, newest))
@@ -326,7 +330,7 @@ class _Run:
         try:
             self.restore = read_note(cluster_id)
         except FileError as error:
-            self.report.warnings.append(f"This run ignores the note of the last recovery. {error}")
+            self.report.remarks.append(Note(f"This run ignores the note of the last recovery. {error}"))
 
     def _expect_identity(self, health: Mapping[str, Any]) -> Identity:
         """Only a snapshot shows the nodes. Before the download, assume those of this host's last snapshot."""
@@ -370,11 +374,12 @@ class _Run:
         lookalikes = [name for name, copy in copies.items() if relate(line.own, copy) is Relation.CHANGED]
         if lookalikes:
             manifest["copies"] = lookalikes[:MAX_COMPARED]
-        self.report.warnings += [
-            f"{name} has this cluster's ID, but is from a cluster with another name or other nodes. A recovery of the "
-            f"latest snapshot may refuse to choose between the two. {advise(line.own, copy)}"
-            for name, copy in copies.items()
-        ]
+        for name, copy in copies.items():
+            text = (
+                f"{name} has this cluster's ID, but is from a cluster with another name or other nodes. A recovery of "
+                f"the latest snapshot may refuse to choose between the two. {advise(line.own, copy)}"
+            )
+            self.report.remarks.append(Note(text))
 
     def _record_abandoned(self, manifest: Manifest, now: datetime) -> None:
         """Add to the manifest the snapshots that the retention must spare. See vault/catalog/abandoned.py."""
@@ -393,8 +398,8 @@ class _Run:
         # The snapshot shows this, so that a cluster without namespaces needs no permission to list them.
         has_namespaces = "namespaces" in (manifest.get("key_counts") or {})
         now = self.started.timestamp()
-        self.pki_text, warnings = pki_metrics.read(leader, now, self.settings.name, has_namespaces=has_namespaces)
-        self.report.warnings += warnings
+        self.pki_text, notes = pki_metrics.read(leader, now, self.settings.name, has_namespaces=has_namespaces)
+        self.report.remarks += notes
 
     def _check_escrow(self, newest: Manifest | None, previous: Manifest | None) -> None:
         failed = [upload.destination for upload in self.uploads if upload.problem]
@@ -403,16 +408,16 @@ class _Run:
         evidence = [destination.store for destination in reachable]
         found = check_escrow(stores, newest or {}, previous, self.started, evidence)
         self.report.escrow_outdated = found.is_outdated
-        self.report.warnings += found.warnings
+        self.report.remarks += found.remarks
 
     def _check_kit(self, newest: Manifest) -> None:
         stores = [upload.destination.store for upload in self.uploads if not upload.problem]
-        self.report.kit_outdated, warnings = check_kit(stores, newest)
-        self.report.warnings += warnings
+        self.report.kit_outdated, notes = check_kit(stores, newest)
+        self.report.remarks += notes
 
     def _keep_server_files(self, upload: Upload) -> None:
         """The programs are stored only once, so their lock would end before that of the snapshots."""
-        destination, warn = upload.destination, upload.warnings.append
+        destination = upload.destination
         if destination.server_files is None or not self.state.is_first_of_day(upload.label):
             return
         record = None
@@ -422,9 +427,13 @@ class _Run:
         if record is None:
             return
         try:
-            server_files.keep(destination.server_files, record.files, destination.lock_days, self.started, warn)
+            server_files.keep(
+                destination.server_files, record.files, destination.lock_days, self.started, upload.report
+            )
         except CustodesError as error:
-            warn(f"Cannot check the saved programs: {error}")
+            text = f"Cannot check the saved programs: {error}"
+            # Without a lock to extend, the backup only reads them.
+            upload.report(OpenPoint(text) if destination.lock_days else Note(text))
 
     def _remember(self) -> None:
         """Add the verified copies of a healthy snapshot to this host's state."""
@@ -448,17 +457,19 @@ class _Run:
     def _build_manifest(self, source: Source, name: str, info: SnapshotInfo, taken_at: datetime) -> Manifest:
         if self.settings.rpo:
             times = [entry.taken_at for entry in max((upload.entries for upload in self.uploads), key=len)]
-            warning = describe_load(self.monotonic() - self.download_start, self.settings.rpo, times)
-            self.report.warnings += [warning] if warning else []
+            if high_load := describe_load(self.monotonic() - self.download_start, self.settings.rpo, times):
+                self.report.remarks.append(Note(high_load))
         # Send these requests after the download, so that they cannot use up its token or its rate limit quota.
         origin = source.complete_origin()
         dependencies = read_dependencies(Survey(source.leader), info.passport, self.settings.recovery_role)
-        # Do not warn about unreadable mounts, because a recovery can list them itself. Do not warn about unreadable
+        # Do not report unreadable mounts, because a recovery can list them itself. Do not report unreadable
         # audit devices if the snapshot has no audit salt, because the cluster then has no audit devices.
         unneeded = {"mounts"} if "audit" in info.key_counts else {"mounts", "audit_devices"}
-        self.report.warnings += [
-            f"The snapshot is complete, but its manifest lacks '{section}', which a recovery uses for its checks. "
-            f"{reason} For the required permissions, see docs/reference/snapshot-manifest.md."
+        self.report.remarks += [
+            Note(
+                f"The snapshot is complete, but its manifest lacks '{section}', which a recovery uses for its checks. "
+                f"{reason} For the required permissions, see docs/reference/snapshot-manifest.md."
+            )
             for section, reason in dependencies["unreadable"].items()
             if section not in unneeded
         ]
@@ -517,13 +528,14 @@ class _Run:
         if self._is_uncompared():
             reason = reason or "it cannot be compared with the previous snapshots, whose manifests are unreadable"
         if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
-            self.report.warnings.append(
+            text = (
                 f"The last valid snapshot, {last_manifest.get('name')}, is from the cluster "
                 f"{last_manifest.get('cluster_id')}, but this one is from {origin.cluster_id}. If two clusters share "
                 "a destination, each needs its own prefix."
             )
+            self.report.remarks.append(Note(text))
         if reason is not None and self.settings.accept_flagged:
-            self.report.warnings.append(f"Accepted because the accept_flagged option is set: {reason}.")
+            self.report.remarks.append(Note(f"Accepted because the accept_flagged option is set: {reason}."))
             return None
         return reason
 
@@ -570,17 +582,14 @@ class _Run:
         self.report.problem = " ".join(problems) or None
         flagged = snapshot is not None and snapshot.flagged and succeeded
         self.report.result = "flagged" if flagged else "failed" if problems else "success"
-        self.report.warnings += [
-            f"The optional destination {upload.label} failed: {upload.problem}"
+        self.report.remarks += [
+            Note(f"The optional destination {upload.label} failed: {upload.problem}")
             for upload in self.uploads
             if upload not in (*succeeded, *failed)
         ]
 
     def record(self, ended: datetime) -> None:
-        """Record the run for the next run and for Prometheus.
-
-        A failure is only a warning, because the snapshot copies are already stored.
-        """
+        """Record the run for the next run and for Prometheus. A failure is an open point."""
         report, state = self.report, self.state
         state.last_run = ended.timestamp()
         if report.snapshot is not None:
@@ -593,7 +602,7 @@ class _Run:
             if not self.state_error:
                 save(self.settings.state_directory, state)
         except FileError as error:
-            report.warnings.append(str(error))
+            report.remarks.append(OpenPoint(str(error)))
         if path := self.settings.metrics_file:
             free = read_free_bytes(self.settings.data_directory)
             _write_metrics(
@@ -638,7 +647,7 @@ def _write_metrics(
         }
         textfile.write(path, metrics.describe_run(report.result, values, state, uploads, ended, name) + pki_text)
     except FileError as error:
-        report.warnings.append(f"Cannot write the metrics of this run: {error}")
+        report.remarks.append(OpenPoint(f"Cannot write the metrics of this run: {error}"))
 
 
 def _parse_taken_at(manifest: Manifest | None) -> datetime:

@@ -120,8 +120,8 @@ class OwnNode:
             self._flagged = situation
         if report.error_type == BusyError.__name__:
             raise BusyError(str(report.problem))
-        if not report.ok:
-            raise SnapshotError(str(report.problem))
+        if failure := report.outcome.failure:
+            raise SnapshotError(failure)
 
     def download(self, path: Path) -> SnapshotInfo:
         # The server may use the same file system. The comparison needs room too.

@@ -17,6 +17,7 @@ from ...base.durations import SECONDS, parse_duration
 from ...base.errors import ConfigError, CustodesError
 from ...base.settings import read_duration
 from ...base.untrusted import load_object_at
+from ...report.model import Note, Remark
 from ..stores.identity import identify
 from ..stores.options import parse_stores
 from .defaults import FIRST_BYTE_TIMEOUT, READ_BACK_EVERY
@@ -78,7 +79,7 @@ class Plan:
         config: additional options of the agent.
         starting_deadline: seconds for which Kubernetes still starts a run that it has missed.
         destinations: the stores, each with its retention.
-        warnings: settings that endanger the objective or the stores.
+        remarks: notes on settings that endanger the objective or the stores.
         log_rpo: see `Objective.log`.
     """
 
@@ -92,7 +93,7 @@ class Plan:
     starting_deadline: int = 21600
     config: Options = field(default_factory=dict)
     destinations: Sequence[Options] = ()
-    warnings: Sequence[str] = ()
+    remarks: Sequence[Remark] = ()
     log_rpo: float | None = None
 
 
@@ -176,7 +177,7 @@ def derive_plan(
         starting_deadline=min(nightly.starting_deadline, 99 * interval),
         config={"rpo": seconds},
         destinations=stores,
-        warnings=_list_warnings(destinations, stores, seconds, delay),
+        remarks=[Note(text) for text in _list_dangers(destinations, stores, seconds, delay)],
         log_rpo=objective.log,
     )
 
@@ -226,20 +227,20 @@ def _keep_days(rule: Options) -> Options:
     return {**rule, "daily": count} if isinstance(count, int) and count > max(_get_days(rule), 1) else rule
 
 
-def _list_warnings(given: Sequence[Options], stores: Sequence[Options], rpo: float, delay: object) -> list[str]:
+def _list_dangers(given: Sequence[Options], stores: Sequence[Options], rpo: float, delay: object) -> list[str]:
     interval = get_interval(rpo)
-    warnings = [
+    dangers = [
         f"vault_snapshot_destinations[{number}] keeps every snapshot, like the installed agent, and gets up to "
         f"{DAY // interval} more each day. To delete old snapshots, set its option retention."
         for number, (before, store) in enumerate(zip(given, stores))
         if "retention" not in before and "retention" not in store
     ]
     if delay not in (0, "0") and interval + _get_limit(delay) >= rpo:
-        warnings.append("With vault_snapshot_randomized_delay, a snapshot can be too late for vault_rpo. Remove it.")
+        dangers.append("With vault_snapshot_randomized_delay, a snapshot can be too late for vault_rpo. Remove it.")
     remote = [store for store in stores if store["type"] != "filesystem"]
     if remote and all(parse_duration(store.get("interval_hours") or 0, "h") * HOUR > interval for store in remote):
-        warnings.append(
+        dangers.append(
             "Only a directory gets every snapshot, so the loss of its host can cost more data than vault_rpo allows. "
             "Remove interval_hours from one of the other destinations."
         )
-    return warnings
+    return dangers

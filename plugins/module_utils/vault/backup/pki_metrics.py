@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...base.disk.files import read_regular
 from ...base.errors import VaultPermissionError
 from ...base.host.textfile import Family, render_gauges
+from ...report.model import Note, Remark
 from ...vault_api.client import VaultClient
 from ...vault_api.survey import StrictSurvey
 from ..catalog import edition
@@ -27,29 +28,31 @@ _MAX_FILE_BYTES = 16 * 1024 * 1024
 
 
 class Reading(NamedTuple):
-    """The lines for the metrics file, and the warnings of the run."""
+    """The lines for the metrics file, and the notes of the run."""
 
     text: str
-    warnings: list[str]
+    remarks: list[Remark]
 
 
 def read(leader: VaultClient, now: float, vault: str, *, has_namespaces: bool) -> Reading:
     """Read the deadlines. Errors are not raised, but exported. `vault` is the value of that label, or empty."""
     if not edition.READS_PKI:
-        return Reading("", ["The agent for pods exports no PKI metrics. Run assess_vault on a schedule."])
+        return Reading("", [Note("The agent for pods exports no PKI metrics. Run assess_vault on a schedule.")])
     from ...pki.vault_deadlines import read_deadlines  # noqa: PLC0415 - the agent for pods lacks this file
 
     deadlines = read_deadlines(StrictSurvey(leader, TIME_LIMIT), now, has_namespaces=has_namespaces)
     unread = {**deadlines.unread_crls, **deadlines.unread_issuers}
-    # A policy that allows only the snapshot is valid. The metric reports it, but not a warning in every run.
+    # A policy that allows only the snapshot is valid. The metric reports it, but not a note in every run.
     if not deadlines.mounts and isinstance(unread.get(_ALL_MOUNTS), VaultPermissionError):
         del unread[_ALL_MOUNTS]
-    warnings = [
+    if not unread:
+        return Reading(render(deadlines, vault), [])
+    mount, error = next(iter(unread.items()))
+    text = (
         f"The snapshot is not affected, but the PKI metrics lack {len(unread)} of the mounts, such as {mount}. {error} "
         "See docs/runbooks/alerts/vault-pki-not-seen.md."
-        for mount, error in list(unread.items())[:1]
-    ]
-    return Reading(render(deadlines, vault), warnings)
+    )
+    return Reading(render(deadlines, vault), [Note(text)])
 
 
 def render(deadlines: Deadlines, vault: str = "") -> str:

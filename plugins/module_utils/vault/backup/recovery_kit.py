@@ -15,6 +15,7 @@ from ...base.disk.files import explain, read_regular
 from ...base.disk.paths import split
 from ...base.errors import FileError
 from ...base.hiding.secret_patterns import STORE_SECRETS
+from ...report.model import Note, Remark
 from ..stores.base import TYPES
 from ..stores.credentials import CREDENTIALS, TEMPORARY_CREDENTIALS
 from ..stores.options import LOCK_OPTIONS, parse_stores
@@ -66,7 +67,7 @@ vault_recovery_canaries: []
 """
 
 
-def write_kit(directory: str, vault: Mapping[str, Any], destinations: object) -> list[str]:
+def write_kit(directory: str, vault: Mapping[str, Any], destinations: object) -> list[Remark]:
     """Create a directory (0700) with recovery.yml, the CA certificates and an ansible.cfg (0600).
 
     The kit uses the backup's first bucket, or its first directory if there is no bucket. It includes the credentials of
@@ -78,7 +79,7 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: object) ->
         destinations: validated stores, with their credentials.
 
     Returns:
-        Warnings about things that the kit cannot contain.
+        Notes about things that the kit cannot contain.
 
     Raises:
         FileError: the directory exists, or a file cannot be read or written.
@@ -103,7 +104,7 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: object) ->
         ) from error
     except OSError as error:
         raise FileError(f"Cannot write the recovery kit: {directory}: {explain(error)}.") from error
-    return list(collect_warnings(store, "in recovery.yml"))
+    return [Note(text) for text in describe_access(store, "in recovery.yml")]
 
 
 class Template(str):
@@ -141,7 +142,7 @@ def _create(directory: str, files: Mapping[str, bytes]) -> None:
                 file.write(content)
 
 
-def collect_warnings(store: Mapping[str, Any], place: str) -> Iterator[str]:
+def describe_access(store: Mapping[str, Any], place: str) -> Iterator[str]:
     """Yield what the controller needs to read the store. `place` says where the credentials are."""
     if store["type"] == "filesystem":
         yield (

@@ -41,7 +41,7 @@ def get_interval(rpo: float) -> int:
 
 
 def describe_load(busy: float, rpo: float, times: Sequence[datetime]) -> str | None:
-    """Return a warning if snapshots keep the leader busy for more than a tenth of the time, or None.
+    """Return a note if snapshots keep the leader busy for more than a tenth of the time, or None.
 
     Args:
         busy: seconds for which the leader has sent this snapshot.

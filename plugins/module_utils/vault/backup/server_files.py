@@ -20,6 +20,7 @@ from typing import IO, Any
 from ...base.disk.files import MAX_SECRET_BYTES, new_file
 from ...base.durations import WHOLE_DAYS
 from ...base.errors import CustodesError, ManifestError, StoreError
+from ...report.model import Note, OpenPoint, Remark
 from ..catalog.escrows import locate_folder
 from ..snapshot.manifest import FORMAT
 from ..snapshot.names import SERVER_FILES_FOLDER, SUFFIX, UNKNOWN_TIME
@@ -42,7 +43,7 @@ def upload(
     options: Options,
     file: IO[bytes],
     sha256: str,
-    warn: Callable[[str], None],
+    report: Callable[[Remark], None],
     *,
     reads_back: bool = False,
     check_mode: bool = False,
@@ -61,9 +62,9 @@ def upload(
         flaw = _find_flaw(plain, copies[number], recipients, reads_back=reads_back)
         if not flaw:
             if not check_mode:
-                _extend_lock(plain, copies[number], get_lock_days(options), datetime.now(timezone.utc), warn)
+                _extend_lock(plain, copies[number], get_lock_days(options), datetime.now(timezone.utc), report)
             return False
-        warn(f"{plain.label}/{copies[number].name} {flaw}, so a new copy replaces it.")
+        report(Note(f"{plain.label}/{copies[number].name} {flaw}, so a new copy replaces it."))
     if check_mode:
         return True
     store, name = open_store(folder), f"{sha256}-{number + 1}{SUFFIX}"
@@ -76,8 +77,8 @@ def upload(
         raise StoreError(
             f"The new copy {store.label}/{name} has a wrong checksum. Check the store, and run this again."
         )
-    for warning in store.check_protection(name):
-        warn(warning)
+    for remark in store.check_protection(name):
+        report(remark)
     manifest = {"format": FORMAT, "name": name, "size": file.tell(), "sha256": sha256, "recipients": recipients}
     store.write_manifest(name, {**manifest, "is_public": True})
     return True
@@ -92,30 +93,32 @@ def get_lock_days(options: Options) -> float:
 
 
 def keep(
-    folder: Store, checksums: Collection[str], lock_days: float, now: datetime, warn: Callable[[str], None]
+    folder: Store, checksums: Collection[str], lock_days: float, now: datetime, report: Callable[[Remark], None]
 ) -> None:
-    """Extend the lock of these files, and warn about one that a recovery could not read. Raises CustodesError."""
+    """Extend the lock of these files, and report one that a recovery could not read. Raises CustodesError."""
     for sha256 in checksums:
         copies = _list_copies(folder, sha256)
         if not copies:
-            warn(f"{folder.label} lacks the server's file with the SHA-256 {sha256}. Run protect_vault.")
+            report(Note(f"{folder.label} lacks the server's file with the SHA-256 {sha256}. Run protect_vault."))
             continue
         copy = copies[max(copies)]
-        _extend_lock(folder, copy, lock_days, now, warn)
+        _extend_lock(folder, copy, lock_days, now, report)
         if _read_start(folder, copy) is None:
-            warn(f"{folder.label}/{copy.name} {_ARCHIVED}. Check the lifecycle rules, and run protect_vault.")
+            report(Note(f"{folder.label}/{copy.name} {_ARCHIVED}. Check the lifecycle rules, and run protect_vault."))
 
 
-def _extend_lock(folder: Store, copy: StoredSnapshot, days: float, now: datetime, warn: Callable[[str], None]) -> None:
+def _extend_lock(
+    folder: Store, copy: StoredSnapshot, days: float, now: datetime, report: Callable[[Remark], None]
+) -> None:
     try:
         # The extra day covers the snapshots until the next extension.
         folder.extend_lock(copy.name, now + timedelta(days=days + 1))
     except StoreError as error:
-        warn(f"{error} When its lock ends, the backup's key can delete this file of the server.")
+        report(OpenPoint(f"{error} When its lock ends, the backup's key can delete this file of the server."))
 
 
 def iter_exposures(options: Options, current: Collection[str]) -> Iterator[str]:
-    """Yield a warning for each script or key that an earlier version may have uploaded. Raises CustodesError.
+    """Yield a sentence for each script or key that an earlier version may have uploaded. Raises CustodesError.
 
     The operator deletes such a copy, because an older kit needs it, and the agent cannot delete a locked version.
     """

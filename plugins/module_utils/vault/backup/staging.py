@@ -14,6 +14,7 @@ from pathlib import Path
 
 from ...base.disk.files import new_file
 from ...base.errors import FileError, SnapshotError
+from ...report.model import Note, Remark
 from ..catalog.clusters import Neighbors, Seen, advise, describe_rivals
 from ..catalog.copies import Copy, isolate_store, iter_valid_copies, list_store, sort_newest_first
 from ..catalog.fetch import fetch
@@ -51,13 +52,15 @@ def list_staged(directory: str, now: datetime) -> list[Copy]:
     return staged
 
 
-def stage_newest(sources: Sequence[tuple[Store, bool]], directory: str, now: datetime) -> tuple[list[str], list[str]]:
-    """Copy the newest valid snapshot into the directory, unless that has a newer one. Return problems and warnings.
+def stage_newest(
+    sources: Sequence[tuple[Store, bool]], directory: str, now: datetime
+) -> tuple[list[str], list[Remark]]:
+    """Copy the newest valid snapshot into the directory, unless that has a newer one. Return problems and notes.
 
     Without a new snapshot, this costs one listing of each store. Raises FileError if the directory is unusable.
     """
     problems: list[str] = []
-    warnings: list[str] = []
+    notes: list[Remark] = []
     stage = FilesystemStore(directory)
     stage.clean(ABANDONED_AGE)
     # A staged copy sorts before the stored copies of the same snapshot, and ends the search.
@@ -67,13 +70,16 @@ def stage_newest(sources: Sequence[tuple[Store, bool]], directory: str, now: dat
         try:
             copies += list_store(store)
         except FileError as error:
-            (problems if is_required else warnings).append(str(error))
+            if is_required:
+                problems.append(str(error))
+            else:
+                notes.append(Note(str(error)))
 
-    def warn(copy: Copy, reason: object) -> None:
-        warnings.append(f"Skipped {copy.entry.name} in {copy.store.label}: {reason}")
+    def note_skipped(copy: Copy, reason: object) -> None:
+        notes.append(Note(f"Skipped {copy.entry.name} in {copy.store.label}: {reason}"))
 
     # An escrow snapshot has another seal than the standby.
-    valid = (Seen.of(*one) for one in iter_valid_copies(copies, now, warn) if not one[1].get("escrow_of"))
+    valid = (Seen.of(*one) for one in iter_valid_copies(copies, now, note_skipped) if not one[1].get("escrow_of"))
     stored = sort_newest_first(copies[len(staged) :], now)
     own = _iter_own(valid, stored, staged, problems.append)
     failures: list[str] = []
@@ -88,11 +94,14 @@ def stage_newest(sources: Sequence[tuple[Store, bool]], directory: str, now: dat
                 continue
         _prune(stage, [copy, *_list_same(list_staged(directory, now), identity)])
         # Another store has made up for a damaged copy only if it had the same snapshot.
-        (warnings if failed_name == copy.entry.name else problems).extend(failures)
-        return problems, warnings
+        if failed_name == copy.entry.name:
+            notes.extend(map(Note, failures))
+        else:
+            problems.extend(failures)
+        return problems, notes
     labels = ", ".join(store.label for store, _is_required in sources)
     advice = f"There is no valid snapshot in {labels}. Both sites need a common destination, such as a bucket."
-    return [*problems, *failures] or [advice], warnings
+    return [*problems, *failures] or [advice], notes
 
 
 def _iter_own(

@@ -16,6 +16,8 @@ from urllib.parse import urlsplit
 from ...base.errors import CustodesError, VaultError
 from ...base.host import textfile
 from ...base.untrusted import sanitize
+from ...report.model import Remark
+from ...report.outcome import Outcome
 from ...vault_api.client import VaultClient
 from ...vault_api.connection import Connection
 from ...vault_api.sites import record as sites
@@ -36,7 +38,12 @@ class Report:
     summary: str
     copy_time: float | None = None
     problems: list[str] = field(default_factory=list)
-    warnings: list[str] = field(default_factory=list)
+    remarks: list[Remark] = field(default_factory=list)
+
+    @property
+    def outcome(self) -> Outcome:
+        """The end of the run."""
+        return Outcome(self.remarks, " ".join(self.problems))
 
 
 def run_standby(config: Mapping[str, Any], sleep: Callable[[float], None] = time.sleep) -> Report:
@@ -67,7 +74,7 @@ def _stage(config: Mapping[str, Any], record: sites.SiteRecord, report: Report) 
     report.copy_time = staged[0].entry.taken_at.timestamp() if staged else None
     # A download can be long, and the alerts must know now that this server is stopped on purpose.
     _write_metrics(config, record, report.copy_time)
-    report.problems, report.warnings = stage_newest(open_sources(config.get("destinations")), directory, now)
+    report.problems, report.remarks = stage_newest(open_sources(config.get("destinations")), directory, now)
     if staged := list_staged(directory, now):
         report.copy_time = staged[0].entry.taken_at.timestamp()
         report.summary += f" {Path(directory, staged[0].entry.name)} is staged."

@@ -25,6 +25,7 @@ from typing import Any
 from ...base.errors import FileError, ManifestError, RefusedError, SnapshotError, StoreError
 from ...base.times import format_exact_time
 from ...net.deadline import MIN_PROGRESS_BYTES, run_within, start_in_thread
+from ...report.model import Note, OpenPoint, Remark
 from ..catalog.abandoned import list_recorded
 from ..catalog.clusters import Seen, read_sample
 from ..catalog.copies import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
@@ -58,8 +59,8 @@ OPTIONAL_PAUSE_SECONDS = 50.0
 Many proxies and load balancers close a connection that is idle for 60 seconds.
 """
 
-MAX_SKIP_WARNINGS = 10
-"""Maximum number of warnings about invalid snapshots in one destination."""
+MAX_SKIP_NOTES = 10
+"""Maximum number of notes about invalid snapshots in one destination."""
 
 SAMPLE_DEPTH = 3
 """Number of the newest manifests that show which clusters write to a destination. Uploads can finish out of order."""
@@ -103,12 +104,8 @@ def verify_copy(store: Store, name: str, sha256: str, read_back: bool) -> str:
     )
 
 
-def verify_new_copy(store: Store, name: str, sha256: str, read_back: bool, warn: Callable[[str], None]) -> str:
-    """Verify the content and the protection of a copy that was just written. See `verify_copy`.
-
-    Args:
-        warn: function that receives each warning.
-    """
+def verify_new_copy(store: Store, name: str, sha256: str, read_back: bool, report: Callable[[Remark], None]) -> str:
+    """Verify the content and the protection of a copy that was just written. See `verify_copy`."""
     try:
         method = verify_copy(store, name, sha256, read_back)
     except RefusedError as error:
@@ -116,10 +113,10 @@ def verify_new_copy(store: Store, name: str, sha256: str, read_back: bool, warn:
         # the download again, so every later run would fail in the same way.
         if not read_back or not store.checksum_matches(name, sha256):
             raise
-        warn(f"The copy in {store.label} was verified only by its checksum. {error}")
+        report(Note(f"The copy in {store.label} was verified only by its checksum. {error}"))
         method = "checksum"
-    for warning in store.check_protection(name):
-        warn(warning)
+    for remark in store.check_protection(name):
+        report(remark)
     return method
 
 
@@ -135,7 +132,7 @@ class Upload:
 
     Attributes:
         problem: reason why there is no verified copy, or None if there is no problem.
-        warnings: non-fatal problems to report to the operator.
+        remarks: the open points and the notes. See `report`.
         verified: whether the destination has a verified copy with its manifest.
         verification_method: ``checksum`` or ``read back``.
         kept: number of snapshots in the destination, or None if unknown.
@@ -150,7 +147,7 @@ class Upload:
         self.store = destination.store
         self.label = destination.store.label
         self.problem: str | None = None
-        self.warnings: list[str] = []
+        self.remarks: list[Remark] = []
         self.verified = False
         self.verification_method: str | None = None
         self.kept: int | None = None
@@ -179,6 +176,10 @@ class Upload:
             **{name: getattr(self, name) for name in _REPORTED_FIELDS},
         }
 
+    def report(self, remark: Remark) -> None:
+        """Add a remark. An optional destination never fails a run, so it has only notes."""
+        self.remarks.append(remark if self.destination.required else Note(remark.text, remark.fix))
+
     def scan(self, now: datetime, clean: bool) -> None:
         """List the snapshots, and remove incomplete files left by killed runs.
 
@@ -192,7 +193,7 @@ class Upload:
         try:
             copies = list_store(self.store)
             self.entries = [copy.entry for copy in copies]
-            valid_copies = iter_valid_copies(copies, now, self._warn_skipped)
+            valid_copies = iter_valid_copies(copies, now, self._note_skipped)
             self.last_good = next((manifest for _copy, manifest in valid_copies), None)
             self.has_lost_manifests &= self.last_good is None
             self.sample = read_sample([copy for copy in copies if copy.entry.has_manifest], SAMPLE_DEPTH)
@@ -202,22 +203,23 @@ class Upload:
                 self.problem = str(error)
                 return
             self.has_lost_manifests = True
-            self.warnings.append(f"Cannot compare the new snapshot with the snapshots in {self.label}: {error}")
+            self.report(Note(f"Cannot compare the new snapshot with the snapshots in {self.label}: {error}"))
         try:
             if clean:
                 with isolate_store(self.store):
                     self.store.clean(ABANDONED_AGE)
         except FileError as error:
-            self.warnings.append(f"Cannot remove incomplete files left by killed runs from {self.label}: {error}")
+            self.report(Note(f"Cannot remove incomplete files left by killed runs from {self.label}: {error}"))
         self.kept = len(self.entries)
         future = find_future_dated(self.entries, now)
         if future:
-            self.warnings.append(
+            text = (
                 f"{len(future)} snapshots in {self.label} are dated in the future, such as {future[0].name}. Either "
                 f"this host's clock ({now:%Y-%m-%dT%H:%M:%SZ}) is wrong, or the clock was wrong on the host that took "
                 "them. These snapshots are never deleted automatically. Correct the clock, and delete the misdated "
                 "snapshots manually."
             )
+            self.report(Note(text))
 
     def find_last_good(self, line: Line) -> Manifest | None:
         """Return the newest valid manifest that is not from a copy of the cluster."""
@@ -284,7 +286,7 @@ class Upload:
         """Run `prune` or `report_generations`, with a time limit if the destination is optional."""
         if reason := run_within(step, None if self.destination.required else OPTIONAL_WAIT_SECONDS):
             self.prune_problem = reason
-            self.warnings.append(f"Cannot check the old snapshots in {self.label}: {reason}.")
+            self.report(OpenPoint(f"Cannot check the old snapshots in {self.label}: {reason}."))
 
     def prune(
         self,
@@ -294,7 +296,7 @@ class Upload:
         forget: Callable[..., None] | None = None,
         newest: Collection[str] = (),
     ) -> None:
-        """Pass the names from `select_expired` to `forget`, then delete these snapshots. A failure is a warning."""
+        """Pass the names from `select_expired` to `forget`, then delete these snapshots. A failure is reported."""
         try:
             with isolate_store(self.store):
                 self.entries = [copy.entry for copy in list_store(self.store)]
@@ -303,11 +305,11 @@ class Upload:
                     raise StoreError("its listing lacks the new snapshot, so a recovery cannot find it either.")
                 if rule := self.destination.retention:
                     expired = select_expired(
-                        self.store, self.entries, now, rule, line, own_names, self._warn_skipped, newest
+                        self.store, self.entries, now, rule, line, own_names, self._note_skipped, newest
                     )
                     expired = self._spare_abandoned(expired)
                     expired = self._spare_bases(expired, now)
-                    self._warn_orphans(now, rule.max_age_days, expired)
+                    self._note_orphans(now, rule.max_age_days, expired)
                     if forget:
                         forget({entry.name for entry in expired})
                     for name in delete_snapshots(self.store, expired):
@@ -315,7 +317,7 @@ class Upload:
                         self.kept -= 1
         except FileError as error:
             self.prune_problem = str(error)
-            self.warnings.append(f"Cannot delete old snapshots from {self.label}: {error}")
+            self.report(OpenPoint(f"Cannot delete old snapshots from {self.label}: {error}"))
 
     def _spare_abandoned(self, expired: list[StoredSnapshot]) -> list[StoredSnapshot]:
         if self.has_lost_manifests:
@@ -335,17 +337,16 @@ class Upload:
         return [entry for entry in expired if entry.name not in needed]
 
     def report_generations(self, line: Line, newest: Collection[str] = ()) -> None:
-        """Warn about retained snapshots that need previous keys. For `newest`, see `select_expired`."""
+        """Report retained snapshots that need previous keys. For `newest`, see `select_expired`."""
         current = get_passport(self._manifest)["key_generation"]
         generations = estimate_generations(self._list_copies() if current else (), line, newest)
         self.previous_generations = [entries for name, entries in generations.items() if name not in (None, current)]
-        self.warnings += [describe_previous(entries, self.label) for entries in self.previous_generations]
+        self.remarks += [Note(describe_previous(entries, self.label)) for entries in self.previous_generations]
         if unknown := generations.get(None):
-            self.warnings.append(
-                f"Cannot read {len(unknown)} manifests in {self.label}, such as {unknown[0].name}.json."
-            )
+            text = f"Cannot read {len(unknown)} manifests in {self.label}, such as {unknown[0].name}.json."
+            self.report(Note(text))
 
-    def _warn_orphans(self, now: datetime, max_age_days: float, expired: Collection[StoredSnapshot]) -> None:
+    def _note_orphans(self, now: datetime, max_age_days: float, expired: Collection[StoredSnapshot]) -> None:
         """Report the old files that a failed backup may have left. Another program can use the same names."""
         cluster = cluster_in_name(self._manifest.get("name") or "")
         orphans = [
@@ -355,23 +356,24 @@ class Upload:
             if (now - entry.taken_at) / timedelta(days=1) > max_age_days
         ]
         if orphans:
-            self.warnings.append(
+            text = (
                 f"{len(orphans)} old snapshots in {self.label} have no manifest, such as {orphans[0]}. Retention keeps "
                 "them, because their source is unknown. Delete them manually if you do not need them."
             )
+            self.report(Note(text))
 
     def _list_copies(self) -> list[Copy]:
         pruned = set(self.pruned)
         return [Copy(self.store, entry) for entry in self.entries if entry.name not in pruned]
 
-    def _warn_skipped(self, copy: Copy, reason: object) -> None:
+    def _note_skipped(self, copy: Copy, reason: object) -> None:
         # A refusal does not count, because credentials that can only write are refused in every run.
         self.has_lost_manifests |= isinstance(reason, FileError) and not isinstance(
             reason, (ManifestError, RefusedError)
         )
-        warning = f"{copy.entry.name} in {self.label} does not count as a valid snapshot. {reason}"
-        if warning not in self.warnings and len(self.warnings) < MAX_SKIP_WARNINGS:
-            self.warnings.append(warning)
+        note = Note(f"{copy.entry.name} in {self.label} does not count as a valid snapshot. {reason}")
+        if note not in self.remarks and len(self.remarks) < MAX_SKIP_NOTES:
+            self.report(note)
 
     def _run(self, name: str) -> None:
         try:
@@ -379,7 +381,7 @@ class Upload:
                 for chunk in iter(self._next_chunk, None):
                     writer.write(chunk)
             self.verification_method = verify_new_copy(
-                self.store, name, str(self._manifest["sha256"]), self._read_back, self.warnings.append
+                self.store, name, str(self._manifest["sha256"]), self._read_back, self.report
             )
             self.store.write_manifest(name, self._manifest)
             if self.has_lost_manifests:

@@ -142,17 +142,17 @@ class Neighbors:
         return still_runs or not self.line.began_before(other.identity)
 
     def describe_predecessor(self) -> list[str]:
-        """Return a warning if the source changed recently. Until the old one writes again, a copy looks the same."""
+        """Return a doubt if the source changed recently. Until the old one writes again, a copy looks the same."""
         for one in self._sample:
             # Only the nodes of production have the note of a recovery.
             was_replaced = one.identity.taken_at.timestamp() < self._chosen.identity.restored_at
             is_recent = one.identity.taken_at > self._since
             if is_recent and not was_replaced and self.line.relate(one.identity) is Relation.CHANGED:
-                warning = (
+                doubt = (
                     f"{_describe(self._chosen)} counts as the same cluster as {_describe(one)}. If it is from a "
                     "copy, request the right snapshot by name."
                 )
-                return [warning]
+                return [doubt]
         return []
 
 

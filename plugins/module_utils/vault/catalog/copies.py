@@ -63,7 +63,7 @@ def list_ignored(stores: Iterable[Store], after: datetime = _NO_TIME) -> list[di
 
 
 def describe_ignored(stores: Iterable[Store]) -> list[str]:
-    """Return one warning for each store whose last listing ignored a snapshot."""
+    """Return one sentence for each store whose last listing ignored a snapshot."""
     return [f"{entry['name']} in {entry['store']}: {entry['problem']}." for entry in list_ignored(stores)]
 
 

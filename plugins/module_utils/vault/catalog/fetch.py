@@ -17,6 +17,7 @@ from typing import IO
 from ...base.disk.files import explain, new_file, write_json
 from ...base.errors import FileError, SnapshotError, StoreError
 from ...base.times import parse_datetime
+from ...report.model import Note, Remark
 from ..snapshot.archive import SnapshotInfo, SnapshotReader, verify_file
 from ..snapshot.chosen import ChosenSnapshot, Replay, RestoreTest, describe_content
 from ..snapshot.compression import unwrap
@@ -120,16 +121,16 @@ class FetchResult:
         changed: whether the file was, or would be, written.
         rejected: newer copies that are invalid, with ``name``, ``store`` and ``problem``.
         unreachable: stores that could not be read, with ``store`` and ``problem``.
-        warnings: reasons to doubt the chosen snapshot.
-        rekey: warning that the cluster's keys changed later, or None if no newer snapshot shows a key change.
+        doubts: reasons to doubt the chosen snapshot.
+        rekey: note that the cluster's keys changed later, or None if no newer snapshot shows a key change.
         restore_test: see `read_restore_test`.
         ignored: sentences that name the folders and files that were not considered.
         newer_foreign: the items of `rejected` that were passed over only because they have no manifest.
         alternatives: the copies that could have been chosen in its place, newest first. Empty for a request by name.
         seal_type: the seal type that was requested. `alternatives` can have other types.
-        tampering: warning that the copy is an earlier version of a deleted or overwritten snapshot.
+        tampering: note that the copy is an earlier version of a deleted or overwritten snapshot.
         replay, base: set if `path`, `manifest` and `info` describe the copy together with its archived Raft log.
-        log_notes: the items of `warnings` that are about that log.
+        log_notes: the items of `doubts` that are about that log.
         keys: the keys after a replay in check mode, which keeps no file.
         request, timeline, horizon: the arguments of `choice.choose`.
         rejected_copies: the examined copies among `rejected` that have a manifest.
@@ -143,7 +144,7 @@ class FetchResult:
     changed: bool = True
     rejected: list[dict[str, str]] = field(default_factory=list)
     unreachable: list[dict[str, str]] = field(default_factory=list)
-    warnings: list[str] = field(default_factory=list)
+    doubts: list[str] = field(default_factory=list)
     rekey: str | None = None
     restore_test: RestoreTest | None = None
     ignored: list[str] = field(default_factory=list)
@@ -193,9 +194,13 @@ class FetchResult:
         chosen = self.to_dict()
         return [*passed_over.describe(passed_over.list_left_behind(chosen)), *passed_over.describe_flaws(chosen)]
 
-    def list_warnings(self) -> list[str]:
-        """Return the lines of `describe_skipped`, and then the other warnings."""
-        return [*self.describe_skipped(), *passed_over.omit_described(self.warnings, self.to_dict())]
+    def list_doubts(self) -> list[Remark]:
+        """Return a note for each doubt that `describe_skipped` does not state."""
+        return [Note(text) for text in passed_over.omit_described(self.doubts, self.to_dict())]
+
+    def list_remarks(self) -> list[Remark]:
+        """Return notes on what was skipped, and then the doubts. A job that restores the state judges the risks."""
+        return [*map(Note, self.describe_skipped()), *self.list_doubts()]
 
     @property
     def moment(self) -> datetime:
@@ -392,9 +397,9 @@ def _run(search: Search, load: Callable[[Copy, Manifest | None], FetchResult], c
     def load_candidate(candidate: Candidate) -> FetchResult:
         loaded = load(candidate.copy, candidate.manifest)
         loaded.restore_test = candidate.restore_test
-        loaded.warnings = _get_copy_warnings(loaded, expects_manifest=not search.request.is_path)
+        loaded.doubts = _list_copy_doubts(loaded, expects_manifest=not search.request.is_path)
         if refusal := candidate.refusal:
-            loaded.warnings = [f"{loaded.title} was not compared with its manifest, and may be flagged. {refusal}"]
+            loaded.doubts = [f"{loaded.title} was not compared with its manifest, and may be flagged. {refusal}"]
         _set_time(loaded)
         candidate.state = loaded.state
         return loaded
@@ -428,7 +433,7 @@ def _note_alternatives(fetched: FetchResult, copies: Sequence[Copy], seal_type: 
 def _report_unexamined(fetched: FetchResult, stores: Sequence[Store], inventory: Inventory) -> None:
     """Add the stores and the files that the search has not tried, although they may have newer writes."""
     fetched.ignored = inventory.notes
-    fetched.warnings += describe_ignored(stores)
+    fetched.doubts += describe_ignored(stores)
     for one in inventory.unreachable:
         fetched.pass_over(State("", one["store"]).reject(Reason.UNREACHABLE, one["problem"]))
     for one in list_ignored(stores, fetched.copy.entry.taken_at):
@@ -449,7 +454,7 @@ def _set_time(fetched: FetchResult) -> None:
     time = get_time(fetched.manifest, fetched.info.written_at if fetched.info else listed_at)
     fetched.copy = replace(copy, entry=replace(copy.entry, taken_at=time))
     if time == UNKNOWN_TIME:
-        fetched.warnings.append(f"The age of {copy.entry.name} is unknown: no manifest or tar header has its time.")
+        fetched.doubts.append(f"The age of {copy.entry.name} is unknown: no manifest or tar header has its time.")
 
 
 def _reject(state: State) -> dict[str, str]:
@@ -457,11 +462,11 @@ def _reject(state: State) -> dict[str, str]:
 
 
 def describe_foreign(copy: Copy) -> str:
-    """Return the warning about a chosen snapshot without a manifest."""
+    """Return the doubt about a chosen snapshot without a manifest."""
     return f"{copy.entry.name} in {copy.store.label} has no manifest, so its source cluster is unknown."
 
 
-def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[str]:
+def _list_copy_doubts(fetched: FetchResult, *, expects_manifest: bool) -> list[str]:
     copy, manifest = fetched.copy, fetched.manifest or {}
     location = f"{copy.entry.name} in {copy.store.label}"
     if fetched.manifest is None and expects_manifest:
@@ -469,11 +474,11 @@ def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[
     if manifest.get("flagged"):
         return [f"{location} is flagged: {manifest['flagged']}. Restore it only if you know why this happened."]
     if ahead := copy.find_higher_index(fetched.info.index if fetched.info else manifest.get("index") or 0):
-        warning = (
+        doubt = (
             f"{location} has a lower Raft index than the older snapshot {ahead}. This is expected only if the cluster "
             "was restored or rebuilt between the two snapshots. Otherwise, request the older snapshot by name."
         )
-        return [warning]
+        return [doubt]
     return []
 
 

@@ -94,7 +94,7 @@ def _read_all(copies: Sequence[Copy], line: Line | None, *, with_flagged: bool =
 
 
 def describe_previous(snapshots: Sequence[StoredSnapshot], store: str) -> str:
-    """Return the warning about snapshots of a previous key generation. `snapshots` must be sorted newest first."""
+    """Return the note about snapshots of a previous key generation. `snapshots` must be sorted newest first."""
     names = snapshots[0].name if len(snapshots) == 1 else f"{snapshots[-1].name} to {snapshots[0].name}"
     return (
         f"The keys of the cluster changed after {format_time(snapshots[0].taken_at.timestamp())} (a rekey or a new "
@@ -104,7 +104,7 @@ def describe_previous(snapshots: Sequence[StoredSnapshot], store: str) -> str:
 
 
 def describe_later_rekey(chosen: Copy, manifest: Manifest, copies: Iterable[Copy]) -> str | None:
-    """Return a warning if a later snapshot of the cluster needs different keys than the chosen snapshot, or None."""
+    """Return a note if a later snapshot of the cluster needs different keys than the chosen snapshot, or None."""
     own = _get_generation(manifest)
     newer = [copy for copy in copies if own and copy.entry.taken_at > chosen.entry.taken_at]
     generations = estimate_generations(newer, Line(identify(manifest)))

@@ -157,8 +157,8 @@ def _read_headers(copies: Sequence[Copy], wanted: int, before: datetime | None) 
 
 def _describe_prefix(store: Store, listing: Listing) -> list[str]:
     describe = getattr(store, "describe_prefix", None)
-    warning = describe(is_empty=not listing.sizes) if describe else None
-    return [f"Check the store {escape_line(store.label)}. {warning}"] if warning else []
+    advice = describe(is_empty=not listing.sizes) if describe else None
+    return [f"Check the store {escape_line(store.label)}. {advice}"] if advice else []
 
 
 def _describe(store: Store, listing: Listing, unknown: Sequence[str]) -> Iterator[str]:

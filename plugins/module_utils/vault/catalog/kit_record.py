@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Record in a store which cluster the recovery kit describes, and compare that with today's cluster.
 
-An agent cannot see the kit. Any writer of the store can forge the record, so a recovery only warns with it.
+An agent cannot see the kit. Any writer of the store can forge the record, so a recovery only reports it.
 In a store that the backups have left, the record is the note of that move. A move back replaces it like any record.
 """
 
@@ -18,6 +18,7 @@ from typing import NamedTuple
 from ...base.errors import FileError, ManifestError, NewerFormatError
 from ...base.untrusted import sanitize
 from ...net.deadline import run_within
+from ...report.model import Note, Remark
 from ...vault_api.products import parse_version
 from ..snapshot.manifest import Manifest
 from ..snapshot.passport import describe_node, get_passport
@@ -146,10 +147,10 @@ def leave_note(former: Mapping[str, object], record: KitRecord, moved_to: Sequen
 
 
 def explain_missing_note(label: str, reason: object) -> str:
-    """Return the warning for a former store that has not got its note."""
+    """Return the text for a former store that has not got its note."""
     return (
         f"Cannot note in {label} that the backups have moved. {reason} An old copy of the kit would restore outdated "
-        "data from there without a warning, so replace every copy."
+        "data from there unnoticed, so replace every copy."
     )
 
 
@@ -173,23 +174,23 @@ def compare(record: KitRecord, version: str | None, nodes: Sequence[str]) -> str
     return f"{OUTDATED}: {'; '.join(changes)}. {ADVICE}" if changes else ""
 
 
-def check_kit(stores: Iterable[Store], newest: Manifest) -> tuple[bool | None, list[str]]:
-    """Return whether the kit is outdated for a snapshot, or None without a record, and the backup's warnings."""
+def check_kit(stores: Iterable[Store], newest: Manifest) -> tuple[bool | None, list[Remark]]:
+    """Return whether the kit is outdated for a snapshot, or None without a record, and the backup's notes."""
     records: list[KitRecord | None] = []
-    warnings = []
+    notes: list[Remark] = []
     for store in stores:
         try:
             problem = run_within(partial(_collect, store, records), _SECONDS)
         except FileError as error:
             problem = str(error)
         if problem:
-            warnings.append(f"Cannot check the record of the recovery kit in {store.label}: {problem}")
+            notes.append(Note(f"Cannot check the record of the recovery kit in {store.label}: {problem}"))
     record = find_newest(records, newest.get("cluster_id"))
     if record is None:
-        return None, warnings
+        return None, notes
     if difference := compare(record, newest.get("vault_version"), get_passport(newest)["nodes"]):
-        warnings.append(difference)
-    return bool(difference), warnings
+        notes.append(Note(difference))
+    return bool(difference), notes
 
 
 def _collect(store: Store, records: list[KitRecord | None]) -> None:

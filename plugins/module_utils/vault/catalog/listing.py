@@ -95,7 +95,7 @@ def _predict_choice(stores: Sequence[Store], now: datetime) -> tuple[dict[str, A
 
 
 def describe_missing(stores: Sequence[Store]) -> list[str]:
-    """Return one warning for each store whose last listing found no directory. The first backup creates it."""
+    """Return one sentence for each store whose last listing found no directory. The first backup creates it."""
     return [
         f"The store {store.label} does not exist on this host. Check its path and its mount."
         for store in stores
@@ -136,20 +136,20 @@ def _format_age(age: timedelta) -> str:
 
 def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:
     entries = [copy.entry for copy in copies if copy.store is store]
-    warnings = []
+    weaknesses = []
     if problem is None:
         try:
             with isolate_store(store):
-                warnings = store.warnings()
+                weaknesses = store.list_weaknesses()
         except FileError as error:
-            warnings = [f"The store's protection settings could not be checked: {error}"]
+            weaknesses = [f"The store's protection settings could not be checked: {error}"]
     return {
         "store": store.label,
         "problem": problem,
         "count": len(entries),
         "unverified": sum(not entry.has_manifest for entry in entries),
         "size": sum(entry.size for entry in entries),
-        "warnings": warnings + describe_missing([store]) + describe_ignored([store]),
+        "warnings": weaknesses + describe_missing([store]) + describe_ignored([store]),
     }
 
 

@@ -60,13 +60,13 @@ class Offer(NamedTuple):
 
 @dataclass
 class Findings:
-    """The warnings about the archived logs, and their states that cannot be used."""
+    """The notes about the archived logs, and their states that cannot be used."""
 
     notes: list[str] = field(default_factory=list)
     obstacles: list[State] = field(default_factory=list)
 
     def reject(self, state: State, reason: Reason, detail: str, request: str = "", *, lead: str = "") -> None:
-        """Add an obstacle, and a warning that consists of `lead` and `detail`."""
+        """Add an obstacle, and a note that consists of `lead` and `detail`."""
         detail = escape_line(detail[:1500])
         self.obstacles.append(state.reject(reason, detail, request))
         advice = f"To include it, request the time {request}." if request else ""
@@ -99,7 +99,7 @@ def list_offers(
 
 
 def check_rival_log(found: FetchResult) -> None:
-    """Warn if the log shows a copy that the manifests do not. Raise MixedClustersError if it has later writes."""
+    """Add a doubt if only the log shows a copy of the cluster. Raise MixedClustersError if it has later writes."""
     archive, chosen, rival = open_archive(found.copy.store), describe_chosen(found), None
     if archive.is_authenticated:
         # The replay reports a log that cannot be read.
@@ -115,7 +115,7 @@ def check_rival_log(found: FetchResult) -> None:
     )
     if rival.ended_at > chosen.taken_at:
         raise found.refuse(MixedClustersError(f"Cannot choose a snapshot. {message}"))
-    found.warnings.append(message)
+    found.doubts.append(message)
 
 
 def _is_in_use(archive: Archive) -> bool:

@@ -94,6 +94,6 @@ def describe_flaws(snapshot: Mapping[str, Any]) -> list[str]:
 
 
 def omit_described(notes: Sequence[str], snapshot: Mapping[str, Any]) -> list[str]:
-    """Return the warnings that do not repeat the reason of a state that is passed over."""
+    """Return the notes that do not repeat the reason of a state that is passed over."""
     details = [one["detail"] for one in snapshot.get("passed_over", ()) if one["is_log"]]
     return [note for note in notes if not any(detail in note for detail in details)]

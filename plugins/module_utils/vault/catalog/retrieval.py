@@ -96,7 +96,7 @@ def require_one_cluster(found: FetchResult, candidates: int) -> FetchResult:
         from .log_offers import check_rival_log  # noqa: PLC0415 - the agent for pods lacks this file
 
         check_rival_log(found)
-    found.warnings += neighbors.describe_predecessor()
+    found.doubts += neighbors.describe_predecessor()
     found.alternatives = [copy for copy in found.alternatives if not neighbors.line.is_named_like_copy(copy.entry.name)]
     return found
 

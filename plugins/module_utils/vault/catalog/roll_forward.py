@@ -88,7 +88,7 @@ def roll_forward(found: FetchResult, stores: Sequence[Store], goal: Goal) -> Fet
             note += " That time is in the future, so the replay includes every mistake. Check the time zone."
         findings.notes.append(note)
     result.log_notes = [escape_line(note[:2000]) for note in dict.fromkeys(findings.notes)]
-    result.warnings = [*result.warnings, *result.log_notes]
+    result.doubts = [*result.doubts, *result.log_notes]
     _extend_timeline(result, findings.obstacles)
     if request.time:
         _refuse_other_history(found, result)
@@ -249,7 +249,7 @@ def _get_base(found: FetchResult, offer: Offer, goal: Goal) -> FetchResult:
         found,
         **{field: getattr(base, field) for field in ("copy", "path", "manifest", "info", "restore_test")},
         rejected=[one for one in found.rejected if one["name"] != name],
-        warnings=list(dict.fromkeys([*found.warnings, *base.warnings])),
+        doubts=list(dict.fromkeys([*found.doubts, *base.doubts])),
     )
 
 

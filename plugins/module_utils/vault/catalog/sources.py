@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from ...base.errors import CustodesError, StoreError
+from ...report.model import Note, Remark
 from ..snapshot.names import is_in_date_folder, is_snapshot_name
 from ..stores import open_store
 from ..stores.options import Resolve, is_url, locate_directory, locate_snapshot, parse_store
@@ -20,7 +21,6 @@ from .copies import list_copies
 from .request import LATEST, Kind, Request
 
 Stores = Sequence[Mapping[str, Any]]
-Warn = Callable[[str], None]
 
 
 def read_request(text: str, resolve: Resolve = None, *, has_store: bool) -> Request:
@@ -53,17 +53,18 @@ def _has_directory(text: str) -> bool:
     return "/" in text and not is_in_date_folder(text)
 
 
-def settle_namesake(request: Request, namesake: str, stores: Stores, warn: Warn) -> Request:
+def settle_namesake(request: Request, namesake: str, stores: Stores, report: Callable[[Remark], None]) -> Request:
     """Return the namesake if no store has the requested name, and otherwise the request. Report the choice."""
     if not namesake:
         return request
     if request.is_path:
-        warn(f"This run uses the local {namesake}. For a stored snapshot with that name, give its URL.")
+        report(Note(f"This run uses the local {namesake}. For a stored snapshot with that name, give its URL."))
         return request
     if request.kind is Kind.NAME and not _may_be_stored(request.text, stores):
-        warn(f"This run uses the local {namesake}, because no store has '{request.text}'.")
+        report(Note(f"This run uses the local {namesake}, because no store has '{request.text}'."))
         return Request.at_path(namesake)
-    warn(f"This run uses '{request.text}' from the store, and not the local {namesake}. To use that, give its path.")
+    choice = f"This run uses '{request.text}' from the store, and not the local {namesake}."
+    report(Note(f"{choice} To use that, give its path."))
     return request
 
 
@@ -79,7 +80,11 @@ def _may_be_stored(name: str, stores: Stores) -> bool:
 
 
 def find_source(
-    text: str, name: str, known: Stores, resolve: Resolve = None, warn: Warn = lambda _message: None
+    text: str,
+    name: str,
+    known: Stores,
+    resolve: Resolve = None,
+    report: Callable[[Remark], None] = lambda _remark: None,
 ) -> tuple[list[Mapping[str, Any]], str]:
     """Return the stores to search and the snapshot's name there. Only a URL or a path brings its own store.
 
@@ -98,7 +103,7 @@ def find_source(
         text = parse_store(text, name)["path"]
     if resolve:
         request = read_request(text, resolve, has_store=True)
-        request = settle_namesake(request, find_namesake(text, resolve), known, warn)
+        request = settle_namesake(request, find_namesake(text, resolve), known, report)
     else:
         request = _read_for_other_host(text)
     if not request.is_path:

@@ -18,6 +18,8 @@ from ...base.disk.files import read_json
 from ...base.disk.service_paths import Permissions, ensure_directory
 from ...base.errors import FileError, ServiceError
 from ...base.host.journal import read_last_run
+from ...report.journal import parse_remarks
+from ...report.model import OpenPoint
 from ...services.desired_state import DesiredState, File
 from ...services.program import AGENT, Builder
 from ...services.service import CommandRunner, Outcome, Service
@@ -25,7 +27,7 @@ from ...vault_api.sites.record import STAGE_DIRECTORY
 from ..backup.state import STATE
 from ..node.agent.environment import INTERPRETER
 from ..node.agent.jobs import SnapshotJob
-from ..node.agent.messages import LOGIN_FAILED
+from ..node.agent.messages import LOGIN_FAILED, OTHER_JOB
 from ..node.agent.units import SNAPSHOT_USER, name_raft_log_service
 from .log_service import remove_log_service
 
@@ -97,12 +99,15 @@ class SnapshotService(Service):
             self._run(["systemctl", "start", service], {})
         status, _out, error = self._run(["systemctl", "start", service], {})
         journal = read_last_run(self._run, service)
-        if status:
+        reported = parse_remarks(journal)
+        # The installation goes on to restart and to prove the other jobs, so their earlier failure must not stop it.
+        remarks = [remark for remark in reported if not remark.text.startswith(OTHER_JOB)]
+        is_excused = remarks != reported and not any(isinstance(remark, OpenPoint) for remark in remarks)
+        if status and not is_excused:
             raise ServiceError(
                 f"The agent is installed, but {service} has failed: {journal or error}{self._describe_restrictions()}"
             )
-        warnings = [line.strip() for line in journal.splitlines() if line.lstrip().startswith("Warning: ")]
-        self._warnings += [line.removeprefix("Warning: ") for line in warnings]
+        self._warnings += map(str, remarks)
 
     def _create_user(self) -> None:
         if _find_user() is None:

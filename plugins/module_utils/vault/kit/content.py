@@ -27,7 +27,7 @@ from ..backup.recovery_kit import (
     STORE_CA,
     VAULT_CA,
     Template,
-    collect_warnings,
+    describe_access,
     drop_backup_options,
     format_yaml,
     refer_to,
@@ -213,7 +213,7 @@ class Content:
         self._check()
         stores = self.stores if len(self.stores) > 1 else self.stores[0]
         self.variables: dict[str, Any] = self._convert("", {**request.variables, "vault_recovery_store": stores})
-        self.warnings += collect_warnings(self.stores[0], "of the store")
+        self.warnings += describe_access(self.stores[0], "of the store")
 
     def _check(self) -> None:
         has_other_nodes = any(self.request.variables.get(f"vault_recovery_{name}") for name in ("nodes", "kubernetes"))

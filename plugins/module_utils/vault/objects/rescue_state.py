@@ -39,7 +39,7 @@ def download_state(settings: Settings, work: Path, terminal: Terminal) -> tuple[
     context.say([f"Downloading the snapshot {settings.snapshot}."])
     wanted = find_snapshot(context)
     context.state["chosen"] = wanted.to_dict()
-    for warning in filter(None, (*wanted.list_warnings(), wanted.tampering, wanted.rekey)):
+    for warning in filter(None, (*map(str, wanted.list_remarks()), wanted.tampering, wanted.rekey)):
         context.warn(warning)
     return context, wanted
 

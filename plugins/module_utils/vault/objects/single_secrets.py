@@ -188,11 +188,11 @@ def run_comparison(job: Job, request: Request, selection: Selection, *, allow_ot
                 f"{cluster['id']}. Nothing was changed. Check the address and the store, or set allow_other_cluster."
             )
         if relation is Relation.COPY:
-            snapshot.warnings.append(
+            snapshot.doubts.append(
                 f"{facts['name']} is from {origin.name}, but the live cluster is named {cluster['name']}. Check that "
                 "it is not from a copy before you restore a secret."
             )
-        facts["warnings"] = [*snapshot.list_warnings(), *snapshot.ignored]
+        facts["warnings"] = [*map(str, snapshot.list_remarks()), *snapshot.ignored]
 
     with job.open_sides(request, check) as sides:
         plan = Plan(sides.snapshot, sides.live, selection, sides.no_keys)

@@ -378,7 +378,7 @@ def _store(escrow_file: Path, store: Store, manifest: Manifest) -> list[str]:
         while chunk := file.read(CHUNK):
             writer.write(chunk)
     verify_copy(store, name, str(manifest["sha256"]), read_back=True)
-    warnings = store.check_protection(name)
+    warnings = list(map(str, store.check_protection(name)))
     store.write_manifest(name, manifest)
     return warnings
 

@@ -241,7 +241,7 @@ def get_passport(source: Mapping[str, object]) -> Passport:
 
 
 def describe_rotation(passport: Passport) -> str:
-    """Return a warning if the seal key was rotated, and the snapshot still needs the previous one. Otherwise ""."""
+    """Return a note if the seal key was rotated, and the snapshot still needs the previous one. Otherwise ""."""
     if not passport["newer_key_id"]:
         return ""
     return (

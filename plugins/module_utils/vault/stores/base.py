@@ -16,6 +16,7 @@ from typing import Any, ClassVar, Protocol
 from ...base import activity
 from ...base.errors import StoreError
 from ...base.times import parse_retry_after
+from ...report.model import Remark
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import SUFFIX, is_snapshot_name, taken_at
 
@@ -162,8 +163,8 @@ class Store(Protocol):
     def checksum_matches(self, name: str, sha256: str) -> bool | None:
         """Return whether the store's checksum matches the written data, or None if the store reports no checksum."""
 
-    def check_protection(self, name: str) -> list[str]:
-        """Compare the encryption and the object lock of a new snapshot with the options, and return warnings.
+    def check_protection(self, name: str) -> list[Remark]:
+        """Compare the encryption and the object lock of a new snapshot with the options, and return remarks.
 
         Raise StoreError if a protection is missing and the options require it.
         """
@@ -201,8 +202,8 @@ class Store(Protocol):
     def clean(self, older_than: timedelta) -> list[str]:
         """Remove the incomplete data left by killed runs, and return a description of each removed item."""
 
-    def warnings(self) -> list[str]:
-        """Return a warning for each recommended setting that this store does not have."""
+    def list_weaknesses(self) -> list[str]:
+        """Return a sentence for each recommended setting that this store does not have."""
 
 
 def get_restore_test_name(name: str) -> str:

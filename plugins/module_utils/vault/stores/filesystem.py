@@ -21,6 +21,7 @@ from typing import IO, Any, ClassVar
 from ...base.disk.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
 from ...base.disk.paths import make_directory, remove_empty_directory, remove_file
 from ...base.errors import InvalidResponseError, RefusedError, StoreError
+from ...report.model import Remark
 from ..snapshot.manifest import Manifest, read_manifest
 from ..snapshot.names import is_date_folder, taken_at
 from .base import (
@@ -174,8 +175,8 @@ class FilesystemStore(StoreType):
     def extend_lock(self, name: str, until: datetime) -> None:
         """Do nothing, because a directory has no object lock."""
 
-    def check_protection(self, name: str) -> list[str]:  # noqa: ARG002 - Store interface
-        """Return no warnings, because a directory has no options for encryption or object lock."""
+    def check_protection(self, name: str) -> list[Remark]:  # noqa: ARG002 - Store interface
+        """Return no remarks, because a directory has no options for encryption or object lock."""
         return []
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
@@ -254,7 +255,7 @@ class FilesystemStore(StoreType):
         partial = sorted(path for path in self._directory.glob(".*.partial") if _OWN_PARTIAL.fullmatch(path.name))
         return [f"unfinished file {path}" for path in partial if remove_unless_in_use(path)]
 
-    def warnings(self) -> list[str]:
+    def list_weaknesses(self) -> list[str]:
         try:
             mode = stat.S_IMODE(self._directory.stat().st_mode)
             free = shutil.disk_usage(self._directory).free

@@ -142,9 +142,9 @@ class ObjectStore(StoreType, ABC):
         return listing
 
     def describe_prefix(self, *, is_empty: bool) -> Optional[str]:
-        """Return a warning if the prefix has a stray character, or if it is empty and a lookalike has files."""
-        if warning := describe_stray_character(self.options, "the option prefix"):
-            return warning
+        """Return a sentence if the prefix has a stray character, or if it is empty and a lookalike has files."""
+        if problem := describe_stray_character(self.options, "the option prefix"):
+            return problem
         # The credentials may be limited to the store's own prefix.
         with suppress(StoreError):
             for other in list_lookalikes(self.prefix.rstrip("/")) if is_empty else ():

@@ -16,7 +16,7 @@ _NAMES = {" ": "a space", "\t": "a tab", "\r": "a line break", "\n": "a line bre
 
 
 def describe_stray_character(options: Mapping[str, Any], source: str) -> str | None:
-    """Return a warning if the prefix of a store has such a character. `source` names the variable or the option."""
+    """Return a sentence if the prefix of a store has such a character. `source` names the variable or the option."""
     prefix = str(options.get("prefix") or "")
     char = _find_stray_character(prefix)
     if char is None:

@@ -17,6 +17,7 @@ from urllib.parse import quote, urlencode
 from ...base.errors import ManifestError, RefusedError, S3Error, S3RefusedError, StoreError
 from ...base.times import seconds_until
 from ...net.deadline import SlowResponseError
+from ...report.model import Note, OpenPoint, Remark
 from ..snapshot.manifest import Manifest
 from ..snapshot.names import LOG_FOLDER, SUFFIX, cluster_in_name
 from .base import MANIFEST_SUFFIX, MAX_NAME_BYTES, StoredSnapshot, describe_object, is_valid_name, limit_size
@@ -217,16 +218,17 @@ class S3Store(VersionedStore):
             return False
         return is_stored(self._bucket, self._key(name), f"read the checksum of {name}", written)
 
-    def check_protection(self, name: str) -> list[str]:
+    def check_protection(self, name: str) -> list[Remark]:
         """See `Store`. Some services accept the headers for encryption and object lock, and then ignore them."""
-        warnings = self._compare_protection(name)
+        remarks = self._compare_protection(name)
         if self._substitute:
             used = " and ".join(f"{option}={value}" for option, value in self._substitute.items())
-            warnings.append(
+            text = (
                 f"{self.label} refuses the default encryption {DEFAULT}, so {name} was stored with "
                 f"{quote_safely(self.options, used)}. To confirm that, add it to the options of the store."
             )
-        return warnings
+            remarks.append(Note(text))
+        return remarks
 
     def extend_lock(self, name: str, until: datetime) -> None:
         if not (mode := self.options.get("object_lock_mode")):
@@ -243,7 +245,7 @@ class S3Store(VersionedStore):
             "put_object_retention", f"extend the lock of {name}", Key=self._key(name), Retention=retention
         )
 
-    def _compare_protection(self, name: str) -> list[str]:
+    def _compare_protection(self, name: str) -> list[Remark]:
         requested = self._requested.get(name, {})
         subject, options = f"{self.label}/{name}", self.options
         read_head = partial(self._bucket.send, "head_object", f"check the protection of {name}", Key=self._key(name))
@@ -253,23 +255,25 @@ class S3Store(VersionedStore):
                 return _check_key_account(subject, read_head(), read_head)
             return []
         head = read_head()
-        missing, warnings = list(_compare_encryption(requested, head)), _check_key_account(subject, head, read_head)
+        missing, remarks = list(_compare_encryption(requested, head)), _check_key_account(subject, head, read_head)
+        is_explicit = any(map(options.get, ("server_side_encryption", "kms_key_id", "object_lock_mode")))
+        is_required = (options.get("on_missing_protection") or ("fail" if is_explicit else "warn")) == "fail"
         if "ObjectLockMode" in requested:
             try:
                 missing += _compare_lock(requested, self._read_lock(name, head))
             except RefusedError as error:
-                warnings.append(f"{error} Without s3:GetObjectRetention, the backup cannot confirm the object lock.")
+                text = f"{error} Without s3:GetObjectRetention, the backup cannot confirm the object lock."
+                remarks.append(OpenPoint(text) if is_required else Note(text))
             except StoreError as error:
                 missing.append(f"the object lock is not confirmed ({error})")
         storage_class = head.get("StorageClass") or "STANDARD"
         if requested.get("StorageClass", storage_class) != storage_class:
-            warnings.append(f"{subject} has the storage class {storage_class}, not {requested['StorageClass']}.")
+            remarks.append(Note(f"{subject} has the storage class {storage_class}, not {requested['StorageClass']}."))
         if not missing:
-            return warnings
+            return remarks
         problem = f"{subject} was stored without the requested protection: {'; '.join(missing)}."
-        is_explicit = any(map(options.get, ("server_side_encryption", "kms_key_id", "object_lock_mode")))
-        if (options.get("on_missing_protection") or ("fail" if is_explicit else "warn")) == "warn":
-            return [problem, *warnings]
+        if not is_required:
+            return [Note(problem), *remarks]
         raise StoreError(
             f"{problem} The object stays in the bucket without a manifest. Enable the feature in the service, "
             "stop requesting it, or set on_missing_protection to warn."
@@ -296,9 +300,9 @@ class S3Store(VersionedStore):
             raise errors[0]
         return cleaned
 
-    def warnings(self) -> list[str]:
-        """See `Store`. Also return a warning for each setting that the credentials cannot read."""
-        warnings = []
+    def list_weaknesses(self) -> list[str]:
+        """See `Store`. Also name each setting that the credentials cannot read."""
+        weaknesses = []
         has_versions = False
         for operation, (setting, missing_code, check) in _CHECKS.items():
             response: Response
@@ -309,16 +313,16 @@ class S3Store(VersionedStore):
                     raise
                 if error.code != missing_code:
                     code = quote_safely(self.options, error.code)
-                    warnings.append(f"{self.label}: cannot check {setting}: {error.status} {code}.")
+                    weaknesses.append(f"{self.label}: cannot check {setting}: {error.status} {code}.")
                     continue
                 response = {}
-            warnings += [f"{self.label}: {warning}" for warning in check(response, self.options)]
+            weaknesses += [f"{self.label}: {weakness}" for weakness in check(response, self.options)]
             if operation == "get_bucket_versioning":
                 # With suspended versioning, a deletion still leaves a marker.
                 has_versions = response.get("Status") in ("Enabled", "Suspended")
         if has_versions:
-            warnings += self.check_log_lifecycle()
-        return warnings
+            weaknesses += self.check_log_lifecycle()
+        return weaknesses
 
     def find_missing_rules(self, prefix: str) -> list[str]:
         return find_missing_rules(self._bucket, prefix)
@@ -379,8 +383,8 @@ def _compare_encryption(requested: Mapping[str, Any], head: Mapping[str, Any]) -
         yield f"kms_key_id is {key}, but the service reports {reported_key}"
 
 
-def _check_key_account(subject: str, head: Response, read_head: Callable[..., Response]) -> list[str]:
-    """Return a warning if the KMS key of an object belongs to another account than its bucket."""
+def _check_key_account(subject: str, head: Response, read_head: Callable[..., Response]) -> list[Remark]:
+    """Return a note if the KMS key of an object belongs to another account than its bucket."""
     if key := re.fullmatch(r"arn:[\w-]+:kms:[\w-]+:(\d{12}):key/[\w-]+", head.get("SSEKMSKeyId", "")):
         try:
             # The same request has just succeeded without this header, which other services than AWS ignore.
@@ -388,7 +392,7 @@ def _check_key_account(subject: str, head: Response, read_head: Callable[..., Re
         except StoreError as error:
             if isinstance(error, S3Error) and error.status == 403:
                 problem = f"{subject} is encrypted with {key[0]}, but the bucket belongs to another account."
-                return [f"{problem} If the account {key[1]} is lost, the copy is unreadable. {_KEY_ADVICE}"]
+                return [Note(f"{problem} If the account {key[1]} is lost, the copy is unreadable. {_KEY_ADVICE}")]
     return []
 
 

@@ -18,6 +18,7 @@ from ...base.errors import CustodesError, InvalidResponseError, RefusedError, St
 from ...base.hiding.redaction import Redactor
 from ...net.deadline import finish_in_time
 from ...net.tls import adapt_session, find_system_trust_store, prepare_ca_file
+from ...report.model import Note, Remark
 from .base import StoredSnapshot, describe_object, get_proxy_advice, get_retry_delay
 from .filesystem import MAX_ENTRIES
 from .objects import LOCK_PREFIX, group_date_folders
@@ -164,7 +165,7 @@ class SdkStore(VersionedStore):
         """Return None, so that the caller reads the copy back."""
         return None
 
-    def check_protection(self, name: str) -> list[str]:
+    def check_protection(self, name: str) -> list[Remark]:
         key, retention = self.options.get(self.key_option), self.get_retention()
         if not key and not retention:
             return []
@@ -183,7 +184,7 @@ class SdkStore(VersionedStore):
             raise StoreError(
                 f"{message} The copy is not used. Enable that feature, or set on_missing_protection: warn."
             )
-        return [message] if missing else []
+        return [Note(message)] if missing else []
 
     def extend_lock(self, name: str, until: datetime) -> None:
         if not (retention := self.get_retention()):
@@ -200,7 +201,7 @@ class SdkStore(VersionedStore):
         """Return nothing, because both services discard an unfinished upload after a week."""
         return []
 
-    def warnings(self) -> list[str]:
+    def list_weaknesses(self) -> list[str]:
         return self._check_retention() + self.check_log_lifecycle()
 
     def _check_retention(self) -> list[str]:

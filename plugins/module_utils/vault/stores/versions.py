@@ -78,7 +78,7 @@ class VersionedStore(ObjectStore):
         """Return the lifecycle rules that the bucket still needs to remove deleted objects with a prefix."""
 
     def check_log_lifecycle(self) -> list[str]:
-        """Return a warning if the deleted segments of an archived log stay in the bucket."""
+        """Return a sentence if the deleted segments of an archived log stay in the bucket."""
         prefix = f"{self.prefix}{LOG_FOLDER}/"
         try:
             # A listing of the whole log would have to skip all deleted segments.
@@ -90,11 +90,11 @@ class VersionedStore(ObjectStore):
                 missing = self.find_missing_rules(prefix) if has_log else []
         except StoreError as error:
             return [f"{error} Check yourself that the earlier versions below {prefix} expire."]
-        warning = (
+        weakness = (
             f"{self.label}: the deleted segments of the archived log stay in this versioned bucket, so a listing can "
             f"time out in a recovery. Add a lifecycle rule with {' and '.join(missing)} for all objects below {prefix}."
         )
-        return [warning] if missing else []
+        return [weakness] if missing else []
 
     def open_originals(self, folder: str, after: str = "") -> EarlierVersions:
         """Return a store with the first versions of the objects in a folder, even deleted ones. See `list_folder`."""

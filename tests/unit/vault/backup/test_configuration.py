@@ -60,7 +60,9 @@ def test_keys_stay_outside_unless_asked_for_and_a_seal_key_always(host: Path, in
     def save(*, check_mode: bool = False) -> bool:
         configuration_files.collect(f"{host}/archives/vault-1.tar.gz", [f"{host}/etc"], include_keys=include_keys)
         return bool(
-            configuration_snapshots.save(build_store(host), host / "archives", check_mode=check_mode)["changed"]
+            configuration_snapshots.save(build_store(host), host / "archives", pytest.fail, check_mode=check_mode)[
+                "changed"
+            ]
         )
 
     assert [save(check_mode=True), save(), save(check_mode=True), save()] == [True, True, False, False]
@@ -80,7 +82,7 @@ def test_a_host_cannot_write_into_the_files_of_another(host: Path) -> None:
     with tarfile.open(host / "archives/web.tar.gz", "w:gz") as archive:
         archive.addfile(tarfile.TarInfo("../vault-1/index.json"), io.BytesIO())
     with pytest.raises(ConfigurationError, match="invalid path"):
-        configuration_snapshots.save(build_store(host), host / "archives", check_mode=False)
+        configuration_snapshots.save(build_store(host), host / "archives", pytest.fail, check_mode=False)
 
 
 def test_an_invalid_host_does_not_block_the_others(host: Path) -> None:
@@ -88,14 +90,16 @@ def test_an_invalid_host_does_not_block_the_others(host: Path) -> None:
     with tarfile.open(host / "archives/web.tar.gz", "w:gz") as archive:
         for name in ("a", "a/b"):
             archive.addfile(tarfile.TarInfo(name), io.BytesIO())
-    configuration_snapshots.save(build_store(host), host / "archives", check_mode=False)
+    configuration_snapshots.save(build_store(host), host / "archives", pytest.fail, check_mode=False)
     result = configuration_snapshots.fetch(build_store(host), "latest", host / "out")
     assert (list(result["hosts"]), result["problems"][0][:28]) == (["vault-1"], "The files of web are invalid")
 
 
 def test_nothing_is_stored_without_encryption(host: Path) -> None:
     with pytest.raises(ConfigurationError, match="always encrypted"):
-        configuration_snapshots.save([{"type": "filesystem", "path": str(host)}], host / "archives", check_mode=False)
+        configuration_snapshots.save(
+            [{"type": "filesystem", "path": str(host)}], host / "archives", pytest.fail, check_mode=False
+        )
 
 
 def test_the_bandwidth_limit_gives_little_credit_for_a_pause() -> None:

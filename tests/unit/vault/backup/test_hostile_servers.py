@@ -210,4 +210,4 @@ def test_error_code_in_a_bucket_warning_is_redacted() -> None:
     error = s3_client.S3Error("message", "SESSIONTOKEN", 403, recognized=False)
     store = S3Store({"bucket": "b", "session_token": "SESSIONTOKEN"}, Mock())
     store._bucket = Mock(send=Mock(side_effect=error))
-    assert "403 (hidden)" in store.warnings()[0]
+    assert "403 (hidden)" in store.list_weaknesses()[0]

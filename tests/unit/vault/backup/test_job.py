@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup import server_files, settings, take
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.download import Source
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.job import Report
@@ -71,7 +72,7 @@ def add_nightly_snapshots(world: World, *labels: str, count: int = 40) -> None:
 class TestSuccess:
     def test_every_destination_has_a_verified_copy(self, world: World) -> None:
         report = world.run(seal_key_id="alias/vault")
-        assert (report.ok, report.result, report.problem, report.warnings) == (True, "success", None, [])
+        assert (report.outcome.is_success, report.result, report.problem, report.remarks) == (True, "success", None, [])
         for store in (world.store("a"), world.store("b")):
             assert store.data == {NAME: VALID_ARCHIVE}
             assert store.changes() == ["clean", "write", "manifest"]
@@ -87,7 +88,7 @@ class TestSuccess:
         vault = world.vault.clear("GET", "sys/health", URL).clear("POST", "auth/approle/login")
         vault.on("GET", "sys/health", at=URL, call=lambda _request: sealed.pop() if sealed else Answer(200, HEALTH))
         vault.on("POST", "auth/approle/login", call=lambda _request: Answer(503, errors("sealed")) if sealed else login)
-        assert world.run(only_on_leader=False).ok
+        assert world.run(only_on_leader=False).outcome.is_success
 
     def test_revokes_the_token_of_its_login(self, world: World) -> None:
         world.run()
@@ -140,12 +141,19 @@ class TestSuccess:
         assert report.snapshot["name"] == "prod-20261124T020001Z.snap"
         assert world.store("b").data[NAME] == b"old"
 
-    def test_failed_deletion_is_a_warning(self, world: World) -> None:
+    def test_failed_deletion_in_an_optional_destination_is_a_note(self, world: World) -> None:
+        add_nightly_snapshots(world, "a")
+        world.store("a").errors["delete"] = FileError("the lock holds it")
+        report = world.run(destinations=[{**PRUNED_STORES[0], "required": False}, *PRUNED_STORES[1:]])
+        assert report.outcome.is_success
+        assert "the lock holds it" in report.remarks[0].text
+
+    def test_failed_deletion_is_an_open_point(self, world: World) -> None:
         add_nightly_snapshots(world, "a")
         world.store("a").errors["delete"] = FileError("the lock holds it")
         report = world.run(destinations=PRUNED_STORES)
-        assert report.ok
-        assert "the lock holds it" in report.warnings[0]
+        assert report.result == "success"
+        assert "the lock holds it" in report.outcome.open_points[0].text
         assert world.metric("destination_success", '{destination="a"}') == 0
         assert world.metric("verified", '{destination="a"}') == 1
 
@@ -156,7 +164,7 @@ class TestPermanentRefusals:
         world.store("a").errors["reader"] = RefusedError("403 InvalidObjectState")
         report = world.run(destinations=PRUNED_STORES, read_back_every=1)
         assert [destination["verification_method"] for destination in report.destinations] == ["checksum", "read back"]
-        assert report.warnings == ["The copy in a was verified only by its checksum. 403 InvalidObjectState"]
+        assert report.remarks == [Note("The copy in a was verified only by its checksum. 403 InvalidObjectState")]
         assert len(report.destinations[0]["pruned"]) == 10
 
     @pytest.mark.parametrize(("error", "checksum"), [(RefusedError, None), (RefusedError, False), (FileError, True)])
@@ -225,7 +233,7 @@ class TestFailedDestination:
         add_nightly_snapshots(world, "a", "b")
         world.store("a").errors[step] = FileError("503 Slow Down")
         report = world.run(destinations=PRUNED_STORES)
-        assert (report.ok, report.result) == (False, "failed")
+        assert (report.outcome.is_success, report.result) == (False, "failed")
         assert report.problem is not None
         assert "[a] 503 Slow Down" in report.problem
         assert (
@@ -243,8 +251,8 @@ class TestFailedDestination:
         add_nightly_snapshots(world, "a", "b")
         world.store("a").errors["write"] = FileError("503 Slow Down")
         report = world.run(destinations=[{**PRUNED_STORES[0], "required": False}, PRUNED_STORES[1]])
-        assert (report.ok, report.problem) == (True, None)
-        assert report.warnings == ["The optional destination a failed: 503 Slow Down"]
+        assert (report.outcome.is_success, report.problem) == (True, None)
+        assert report.remarks == [Note("The optional destination a failed: 503 Slow Down")]
         assert "delete" not in world.store("a").changes()
         assert "delete" in world.store("b").changes()
 
@@ -295,8 +303,8 @@ class TestFailedDestination:
     def test_failed_cleanup_is_a_warning(self, world: World) -> None:
         world.store("a").errors["clean"] = FileError("may not list uploads")
         report = world.run()
-        assert report.ok
-        assert "may not list uploads" in report.warnings[0]
+        assert report.outcome.is_success
+        assert "may not list uploads" in report.remarks[0].text
 
 
 class TestFailedDownload:
@@ -355,7 +363,7 @@ class TestFlagged:
     )
     def test_stores_the_snapshot_and_deletes_nothing(self, world: World, last: dict[str, Any], expected: str) -> None:
         report = self.flagged(world, **last)
-        assert (report.ok, report.result) == (False, "flagged")
+        assert (report.outcome.is_success, report.result) == (False, "flagged")
         assert expected in (report.problem or "")
         assert "accept_flagged" in (report.problem or "")
         for store in (world.store("a"), world.store("b")):
@@ -372,8 +380,8 @@ class TestFlagged:
 
     def test_change_of_the_cluster_alone_is_a_warning(self, world: World) -> None:
         report = self.flagged(world, cluster_id="another")
-        assert report.ok
-        assert "is from the cluster another" in report.warnings[0]
+        assert report.outcome.is_success
+        assert "is from the cluster another" in report.remarks[0].text
 
     def test_accepts_key_loss_up_to_the_configured_limit(self, world: World) -> None:
         add_nightly_snapshots(world, "a", count=1)
@@ -394,11 +402,11 @@ class TestFlagged:
         self.flagged(world, index=9000)
         world.now = NOW + DAY
         report = world.run(destinations=PRUNED_STORES, accept_flagged=True)
-        assert report.ok
-        assert "Accepted" in report.warnings[0]
+        assert report.outcome.is_success
+        assert "Accepted" in report.remarks[0].text
         assert world.store("a").manifests["prod-20261125T020000Z.snap"]["flagged"] is None
         world.now = NOW + 2 * DAY
-        assert world.run(destinations=PRUNED_STORES).warnings == []
+        assert world.run(destinations=PRUNED_STORES).remarks == []
 
     def test_remembers_the_last_valid_snapshot_of_an_unavailable_destination(self, world: World) -> None:
         world.run(destinations=[PRUNED_STORES[0]])
@@ -437,8 +445,8 @@ class TestClock:
         add_nightly_snapshots(world, "a", "b")
         world.now = NOW - 100 * DAY
         report = world.run(destinations=PRUNED_STORES)
-        assert report.ok
-        assert "40 snapshots in a are dated in the future" in report.warnings[0]
+        assert report.outcome.is_success
+        assert "40 snapshots in a are dated in the future" in report.remarks[0].text
         assert len(world.store("a").data) == 41
 
     def test_does_not_compare_with_a_future_snapshot_with_a_lower_index(self, world: World) -> None:
@@ -469,18 +477,18 @@ class TestConcurrentRuns:
             fcntl.flock(file, fcntl.LOCK_EX)
             world.now = NOW + DAY
             report = world.run()
-        assert (report.result, report.ok) == ("failed", False)
+        assert (report.result, report.outcome.is_success) == ("failed", False)
         assert f"process id {os.getpid()}" in (report.problem or "")
         assert world.metrics.read_text() == before
         assert len(world.store("a").data) == 1
-        assert world.run().ok
+        assert world.run().outcome.is_success
 
 
 class TestOnlyOnLeader:
     def test_standby_skips_the_run(self, world: World) -> None:
         node(world.vault, URL, 429, leader=OTHER)
         report = world.run(only_on_leader=True)
-        assert (report.result, report.ok) == ("skipped", True)
+        assert (report.result, report.outcome.is_success) == ("skipped", True)
         assert report.skipped == f"{URL} is not the leader: {OTHER} is"
         assert world.stores["a"].operations == []
         assert world.metric("last_run_result", '{result="skipped"}') == 1
@@ -502,7 +510,7 @@ class TestOnlyOnLeader:
 class TestCheckMode:
     def test_changes_nothing(self, world: World) -> None:
         report = world.run(check=True)
-        assert report.ok
+        assert report.outcome.is_success
         assert (world.stores["a"].operations, list(world.directory.iterdir())) == ([], [])
         assert world.vault.sent("GET", API) == []
 
@@ -533,7 +541,7 @@ class TestConfig:
     )
     def test_invalid_configuration_fails_the_run(self, world: World, changed: dict[str, Any], expected: str) -> None:
         report = world.run(**changed)
-        assert (report.ok, report.result) == (False, "failed")
+        assert (report.outcome.is_success, report.result) == (False, "failed")
         assert expected in (report.problem or "")
         assert world.metric("last_run_result", '{result="failed"}') == 1
 
@@ -556,8 +564,8 @@ class TestConfig:
         world.run()
         (world.directory / "state" / "state.json").write_text("{")
         report = world.run()
-        assert report.ok
-        assert "The state was reset" in report.warnings[0]
+        assert report.outcome.is_success
+        assert "The state was reset" in report.remarks[0].text
 
     def test_failed_run_has_metrics_if_the_last_manifest_has_no_key_counts(self, world: World) -> None:
         world.run()
@@ -575,10 +583,10 @@ class TestConfig:
         assert "Set state_directory to a directory" in (report.problem or "")
         assert world.metric("last_run_result", '{result="failed"}') == 1
 
-    def test_unwritable_metrics_are_a_warning(self, world: World) -> None:
+    def test_unwritable_metrics_are_an_open_point(self, world: World) -> None:
         report = world.run(metrics_file=str(world.directory / "missing" / "x.prom"))
-        assert report.ok
-        assert "Cannot write the metrics of this run" in report.warnings[0]
+        assert report.result == "success"
+        assert "Cannot write the metrics of this run" in report.outcome.open_points[0].text
 
 
 class TestKeyGenerations:
@@ -592,9 +600,9 @@ class TestKeyGenerations:
             report = world.run(destinations=[{"type": "filesystem", "path": "a", "retention": rule}])
         return report
 
-    def test_warns_about_a_key_generation_that_a_restore_replaced(self, world: World) -> None:
-        [warning] = self.run_nights(world, "AABBBAA").warnings
-        assert "prod-20261127T020000Z.snap to prod-20261129T020000Z.snap" in warning
+    def test_reports_a_key_generation_that_a_restore_replaced(self, world: World) -> None:
+        [note] = self.run_nights(world, "AABBBAA").remarks
+        assert "prod-20261127T020000Z.snap to prod-20261129T020000Z.snap" in note.text
 
     @pytest.mark.parametrize(("keep", "days"), [(False, ["30"]), (True, ["26", "28", "30"])])
     def test_retention_keeps_the_newest_snapshot_of_each_key_generation(
@@ -602,7 +610,7 @@ class TestKeyGenerations:
     ) -> None:
         report = self.run_nights(world, "AABBCC", keep_key_generations=keep)
         assert [name[11:13] for name in world.store("a").data] == days
-        assert len(report.warnings) == len(days) - 1
+        assert len(report.remarks) == len(days) - 1
 
     def test_other_manifests_do_not_affect_a_generation(self, world: World) -> None:
         self.run_nights(world, "AB")
@@ -623,7 +631,7 @@ class TestKeyGenerations:
 def test_unexpected_audit_response_does_not_fail_the_backup(world: World, devices: object) -> None:
     world.vault.on("GET", "sys/audit", {"data": devices})
     report = world.run()
-    assert report.ok
+    assert report.outcome.is_success
     assert "audit_devices" in report.snapshot["dependencies"]["unreadable"]
 
 
@@ -675,8 +683,8 @@ def test_unexpected_exception_of_an_optional_store_is_a_warning(world: World) ->
     world.store("b").errors["checksum"] = KeyError("ContentLength")
     destinations = [{"type": "filesystem", "path": "a"}, {"type": "filesystem", "path": "b", "required": False}]
     report = world.run(destinations=destinations)
-    assert report.ok
-    assert any("KeyError" in warning for warning in report.warnings)
+    assert report.outcome.is_success
+    assert any("KeyError" in one.text for one in report.remarks)
 
 
 def test_a_snapshot_is_not_dated_later_than_its_request(world, monkeypatch):
@@ -709,7 +717,7 @@ def test_reports_an_outdated_kit(world, version, metric, min_interval):
     record = describe_kit(first["cluster_id"], [version or first["vault_version"]], {}, "", True)
     write_kit_record(world.store("b"), record, 1)
     world.now += timedelta(hours=1)
-    assert world.run(min_interval=min_interval).ok
+    assert world.run(min_interval=min_interval).outcome.is_success
     assert world.metric("kit_outdated") == metric
 
 
@@ -720,5 +728,5 @@ def test_keeps_the_kits_programs_once_a_day(world, monkeypatch):
     write_kit_record(world.store("b"), describe_kit(first["cluster_id"], [], {}, "", True, ["sha256"]), 1)
     for pause in (timedelta(days=1), timedelta(minutes=1)):
         world.now += pause
-        assert world.run().ok
+        assert world.run().outcome.is_success
         assert kept == ["sha256"]

@@ -114,7 +114,7 @@ def test_invalid_objective(rpo):
 def test_retention_is_explicit_or_not_shorter_and_stays_in_a_second_run(options, deployed, expected):
     first = derive_plan("30m", NOW, [{**BUCKET, **options}], deployed)
     assert first.destinations[0].get("retention") == expected
-    assert bool(first.warnings) == (expected is None)
+    assert bool(first.remarks) == (expected is None)
     again = [installed(*first.destinations, **first.config), *deployed[1:]]
     assert derive_plan("30m", NOW + DAY, [{**BUCKET, **options}], again) == first
 
@@ -142,7 +142,7 @@ def test_time_limits_do_not_shrink(limit, expected):
 @pytest.mark.parametrize(("hours", "delay", "count"), [(0, "0", 0), ("15m", "5m", 0), (0, "30m", 1), (24, 0, 1)])
 def test_warns_about_settings_that_endanger_the_objective(hours, delay, count):
     stores = [{"type": "filesystem", "path": "/a"}, {**BUCKET, "interval_hours": hours}]
-    assert len(derive_plan("30m", NOW, stores, delay=delay).warnings) == count
+    assert len(derive_plan("30m", NOW, stores, delay=delay).remarks) == count
 
 
 def test_every_kind_of_run_exports_the_objective(world):  # noqa: F811
@@ -157,7 +157,7 @@ def test_every_kind_of_run_exports_the_objective(world):  # noqa: F811
 def test_warns_if_the_leader_is_busy_for_more_than_a_tenth_of_the_time(world, rpo, seconds, count):  # noqa: F811
     ticks = iter(range(0, 9 * seconds, seconds))
     report = run_job(world.config(rpo=rpo), {}, now=lambda: NOW, monotonic=lambda: next(ticks))
-    assert (report.result, len(report.warnings)) == ("success", count)
+    assert (report.result, len(report.remarks)) == ("success", count)
 
 
 def test_load_follows_a_faster_timer():

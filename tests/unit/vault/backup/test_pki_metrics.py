@@ -143,13 +143,13 @@ def test_a_crl_is_overdue_after_its_rebuild_was_due(site, is_automatic, hours, i
 def test_a_failed_read_is_exported_and_does_not_fail_the_backup(site, path, answer):
     site.vault.clear("GET", path).on("GET", path, call=lambda _request: answer)
     report = site.run()
-    assert (report.result, len(report.warnings)) == ("success", 1)
+    assert (report.result, len(report.remarks)) == ("success", 1)
     assert read(site, "read_success", 'mount="pki/"') == [0]
     assert not (read(site, "issuer_usable_until") and read(site, "crl_next_update"))
 
 
 def test_a_policy_for_the_snapshot_alone_is_exported_as_not_seen(world):  # noqa: F811
-    assert world.run().warnings == []
+    assert world.run().remarks == []
     assert read(world, "read_success") == [0]
 
 

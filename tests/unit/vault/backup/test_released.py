@@ -135,7 +135,7 @@ def test_a_newer_state_fails_the_run_and_is_kept(world):  # noqa: F811
     directory.mkdir(exist_ok=True)
     (directory / "state.json").write_text('{"format": 2}')
     report = world.run()
-    assert (report.ok, "format 2" in report.problem) == (False, True)
+    assert (report.outcome.is_success, "format 2" in report.problem) == (False, True)
     assert ((directory / "state.json").read_text(), world.store("a").changes()) == ('{"format": 2}', [])
 
 

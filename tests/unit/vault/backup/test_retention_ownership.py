@@ -57,4 +57,4 @@ def test_backup_reports_an_old_upload_without_a_manifest(world):  # noqa: F811
         destinations=[{"type": "filesystem", "path": "a", "retention": {"max_age_days": 30, "min_count": 1}}]
     )
     assert set(world.store("a").data) == {orphan, NAME}
-    assert [orphan in warning for warning in report.warnings] == [True]
+    assert [orphan in one.text for one in report.remarks] == [True]

@@ -209,16 +209,16 @@ class TestOldSite:
         if is_encrypted:
             estate.encrypt()
         estate.become("a", **record)
-        assert estate.back_up().ok
+        assert estate.back_up().outcome.is_success
         estate.become("b", active="b", generation=2)
-        assert estate.back_up().ok
+        assert estate.back_up().outcome.is_success
         before = set(estate.store.iterdir())
         estate.become("a", **record)
         assert estate.back_up().result == "failed"
         assert set(estate.store.iterdir()) == before
         assert 'result{result="failed"} 1' in (estate.root / "vault_snapshot.prom").read_text()
         estate.become("a", generation=4)
-        assert estate.back_up().ok
+        assert estate.back_up().outcome.is_success
         # A leader without a record continues with the generation of its site.
         estate.become("a")
         assert [estate.back_up().snapshot["site_generation"] for _run in range(4)] == [4] * 4
@@ -242,16 +242,20 @@ class TestOldSite:
         estate.become("b", active="b", generation=2)
         estate.back_up()
         estate.become("a")
-        assert [estate.back_up(accept_flagged=x).ok for x in (False, True, False)] == [False, True, True]
+        assert [estate.back_up(accept_flagged=x).outcome.is_success for x in (False, True, False)] == [
+            False,
+            True,
+            True,
+        ]
 
     def test_other_cluster_does_not_count(self, estate):
         estate.edit(estate.back_up().snapshot["name"], site="b", site_generation=9, cluster_id="other")
-        assert estate.back_up().ok
+        assert estate.back_up().outcome.is_success
 
     def test_single_site_is_unaffected(self, estate):
         estate.edit(estate.back_up().snapshot["name"], site="b", site_generation=9)
         report = estate.back_up(site_host=None)
-        assert report.ok
+        assert report.outcome.is_success
         assert "site" not in report.snapshot
 
 

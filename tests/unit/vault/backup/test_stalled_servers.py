@@ -62,7 +62,7 @@ def test_slow_required_upload_is_awaited(release: threading.Event) -> None:
 def test_only_optional_maintenance_is_abandoned(release: threading.Event, required: bool) -> None:
     upload = take.Upload(Destination(MemoryStore("a"), required=required))
     upload.maintain(lambda: release.wait(0.1 if required else 30))
-    assert bool(upload.prune_problem) == bool(upload.warnings) == (not required)
+    assert bool(upload.prune_problem) == bool(upload.remarks) == (not required)
 
 
 @pytest.mark.parametrize("has_required", [True, False])

@@ -110,7 +110,7 @@ class MemoryStore:
         self.operations.append(("clean", ""))
         return []
 
-    def warnings(self) -> list[str]:
+    def list_weaknesses(self) -> list[str]:
         return [f"{self.label} has no versioning."]
 
     def add(self, when: datetime, data: bytes = b"old", **manifest: Any) -> str:

@@ -85,7 +85,7 @@ def share(prefix, copy):
 @COPIES
 def test_a_copy_does_not_flag_production_and_is_not_chosen(prefix, copy):
     _first, theirs, own = share(prefix, copy)
-    assert any(theirs in warning for warning in prefix.report.warnings)
+    assert any(theirs in one.text for one in prefix.report.remarks)
     theirs = prefix.back_up(copy, 510)
     for seal_type in (None, prefix.report.snapshot["seal_type"]):
         with pytest.raises(MixedClustersError, match=f"{theirs}.*{own}"):
@@ -236,7 +236,7 @@ def test_the_new_nodes_of_a_takeover_are_not_suspected_to_be_a_copy(prefix, reco
     prefix.back_up(PROD, 100)
     recover()
     assert prefix.back_up((PROD[0], "new"), 110) == prefix.choose()
-    assert not prefix.chosen.warnings
+    assert not prefix.chosen.doubts
 
 
 def test_the_agent_reports_the_marks_of_its_escrow_snapshots(prefix, tmp_path):

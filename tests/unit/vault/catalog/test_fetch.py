@@ -53,7 +53,7 @@ class TestLatest:
         name = add(store, NOW - DAY, 2)
         fetched = run_fetch(tmp_path, store)
         path = tmp_path / name
-        assert (fetched.path, fetched.changed, fetched.rejected, fetched.warnings) == (path, True, [], [])
+        assert (fetched.path, fetched.changed, fetched.rejected, fetched.doubts) == (path, True, [], [])
         assert path.read_bytes() == make_snapshot(2)
         assert path.stat().st_mode & 0o777 == 0o600
         assert json.loads((tmp_path / f"{name}.json").read_text()) == store.manifests[name]
@@ -207,12 +207,12 @@ def _make_unreadable(store: MemoryStore, name: str) -> None:
 class TestByName:
     def test_returns_a_flagged_snapshot_with_a_warning(self, store: MemoryStore, tmp_path: Path) -> None:
         name = add(store, NOW, flagged="its index went back")
-        assert "is flagged: its index went back" in run_fetch(tmp_path, store, name=name).warnings[0]
+        assert "is flagged: its index went back" in run_fetch(tmp_path, store, name=name).doubts[0]
 
     def test_returns_an_unverified_snapshot_with_a_warning(self, store: MemoryStore, tmp_path: Path) -> None:
         name = add(store, NOW, none=True)
         fetched = run_fetch(tmp_path, store, name=name)
-        assert "has no manifest" in fetched.warnings[0]
+        assert "has no manifest" in fetched.doubts[0]
         assert [file.name for file in tmp_path.iterdir()] == [name]
 
     def test_does_not_fall_back_to_another_snapshot(self, store: MemoryStore, tmp_path: Path) -> None:
@@ -247,7 +247,7 @@ class TestClock:
     ) -> None:
         add(store, NOW - DAY, 900, flagged=flagged)
         add(store, NOW, 20)
-        assert ("lower Raft index" in str(run_fetch(tmp_path, store).warnings)) is (flagged is None)
+        assert ("lower Raft index" in str(run_fetch(tmp_path, store).doubts)) is (flagged is None)
 
     def test_ignores_a_future_snapshot_with_a_lower_index(self, store: MemoryStore, tmp_path: Path) -> None:
         add(store, NOW + 400 * DAY, 5)

@@ -26,7 +26,7 @@ def test_host_keeps_its_last_snapshot_of_a_key_generation(world: World) -> None:
     for key in b"AABB":
         world.now += DAY
         serve(world.vault, archives.archive(archives.members(archives.encode_entry("core/recovery-key", bytes([key])))))
-        assert world.run(destinations=[{"type": "filesystem", "path": "a", "retention": rule}]).ok
+        assert world.run(destinations=[{"type": "filesystem", "path": "a", "retention": rule}]).outcome.is_success
         for manifest in world.store("a").manifests.values():
             manifest.clear()
     assert [name[11:13] for name in world.store("a").data] == ["26", "28"]

@@ -71,7 +71,7 @@ def make_bucket(files):
     client = Mock(list_objects_v2=Mock(side_effect=list_objects), get_object=Mock(side_effect=get_object))
     client.meta.method_to_api_mapping = {"get_object": "GetObject"}
     store = S3Store({"bucket": "b", "prefix": "p"}, client)
-    store.warnings = list
+    store.list_weaknesses = list
     return store, client
 
 
@@ -114,7 +114,7 @@ def test_every_consumer_takes_the_newest(make_store, tmp_path, name):
         assert (result.manifest, result.copy.entry.taken_at, result.rejected) == (None, NOW - DAY, [])
     assert _find_newest([store]) == name
     assert compare([([store], Request.parse("previous")), ([store], NEWEST)], tmp_path)["snapshots"] == ["z.snap", name]
-    assert snapshot_tools._verify([store], SimpleNamespace(names=[name], dest=str(tmp_path)))[0]["ok"]
+    assert snapshot_tools._verify([store], SimpleNamespace(names=[name], dest=str(tmp_path))).outcome.is_success
     if isinstance(store, FilesystemStore):
         assert find(tmp_path / "store", 1, NOW).path == tmp_path / "store" / name
 

@@ -112,8 +112,8 @@ def test_only_latest_and_a_time_use_the_log(cluster):
     cluster.ship()
     for name, index in {"latest": 104, cluster.times[1]: 102, second: 103, "previous": 100}.items():
         found = cluster.fetch(name)
-        assert (cluster.has(found, index), found.warnings) == (True, []), name
-    assert "before the requested time" in cluster.fetch(format_exact_time(cluster.time + 5)).warnings[0]
+        assert (cluster.has(found, index), found.doubts) == (True, []), name
+    assert "before the requested time" in cluster.fetch(format_exact_time(cluster.time + 5)).doubts[0]
 
 
 @pytest.mark.parametrize("file", ["", "x.snap"])
@@ -210,7 +210,7 @@ def test_a_store_without_an_archive_costs_one_listing(cluster):
     shutil.rmtree(cluster.path / "log")
     cluster.store.log_key = None
     with mock.patch.object(cluster.store, "list_folder", wraps=cluster.store.list_folder) as listing:
-        assert (cluster.fetch().warnings, listing.call_count) == ([], 1)
+        assert (cluster.fetch().doubts, listing.call_count) == ([], 1)
 
 
 def test_diff_compares_two_moments(cluster, tmp_path):
@@ -269,7 +269,7 @@ def test_the_outage_before_a_recovery_is_no_proof_of_a_missed_objective(cluster,
 
 
 def test_a_time_in_the_future_is_named_as_such(cluster):
-    assert "time zone" in cluster.fetch("2999-01-01T00:00:00Z").warnings[0]
+    assert "time zone" in cluster.fetch("2999-01-01T00:00:00Z").doubts[0]
 
 
 def test_a_bad_replay_fails_the_restore_test_but_not_its_snapshot(cluster, tmp_path):

@@ -32,7 +32,7 @@ def test_a_time_gets_the_last_flagged_snapshot_before_it_and_latest_gets_none(cl
     later = flag(cluster)
     found = fetch_afterwards(cluster)
     assert (found.copy.entry.name, found.describe_skipped()) == (later, [])
-    assert "flagged" in found.warnings[0]
+    assert "flagged" in found.doubts[0]
     assert cluster.fetch(between).copy.entry.name == earlier
     assert cluster.fetch().copy.entry.name == cluster.first
 

@@ -144,6 +144,6 @@ def test_the_backup_compares_the_escrow_snapshot_with_the_newest_snapshot(tmp_pa
         store.write_manifest(file.name, {**manifest, "escrow_of": marks})
     newest = {"cluster_id": "id", "passport": MARKS}
     found = check_escrow([store], newest, {"passport": {**MARKS, "root_key_mark": "old"}}, NOW)
-    assert (found.is_outdated, len(found.warnings)) == (is_outdated, bool(word))
-    assert word in "".join(found.warnings)
+    assert (found.is_outdated, len(found.remarks)) == (is_outdated, bool(word))
+    assert word in "".join(map(str, found.remarks))
     assert check_escrow([store], {**newest, "cluster_id": "other"}, newest, NOW) == (None, [])

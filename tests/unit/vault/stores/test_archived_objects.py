@@ -54,7 +54,7 @@ def test_snapshot_is_fetched_by_name_without_its_manifest(client: Any, tmp_path:
 
     assert (fetched.manifest, fetched.rejected, fetched.to_dict()["verified"]) == (None, [], True)
     assert [file.read_bytes() for file in tmp_path.iterdir()] == ([] if check else [DATA])
-    (warning,) = fetched.warnings
+    (warning,) = fetched.doubts
     assert "may be flagged" in warning
     assert "InvalidObjectState" in warning
 

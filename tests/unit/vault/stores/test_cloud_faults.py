@@ -168,7 +168,7 @@ POLICY = {"retentionPolicy": {"retentionPeriod": "86400"}}
 )
 def test_gcs_warns_if_the_credentials_can_destroy_a_copy(service, settings, permissions, warns):
     service.faults["GET"] = [(200, {}, json.dumps(settings)), (permissions[0], {}, json.dumps(permissions[1]))]
-    assert bool(service.open("gcs").warnings()) is warns
+    assert bool(service.open("gcs").list_weaknesses()) is warns
 
 
 @pytest.mark.parametrize(
@@ -182,13 +182,13 @@ def test_gcs_warns_if_the_credentials_can_destroy_a_copy(service, settings, perm
 )
 def test_azure_warns_if_the_credentials_can_destroy_a_copy(service, features, warns):
     service.faults["GET"] = [(200, {f"x-ms-{name}": "true" for name in features}, "")]
-    assert bool(service.open("azure").warnings()) is warns
+    assert bool(service.open("azure").list_weaknesses()) is warns
 
 
 @pytest.mark.parametrize("kind", ["gcs", "azure"])
 @pytest.mark.parametrize(("mode", "warns"), [("GOVERNANCE", True), ("COMPLIANCE", False)])
 def test_only_a_locked_retention_protects_a_copy(service, kind, mode, warns):
-    assert bool(service.open(kind, object_lock_mode=mode, object_lock_days=1).warnings()) is warns
+    assert bool(service.open(kind, object_lock_mode=mode, object_lock_days=1).list_weaknesses()) is warns
 
 
 LOCKABLE = {

@@ -191,7 +191,7 @@ def test_gcs_warns_if_deleted_segments_stay(service, is_versioned, condition, wa
     settings = {"versioning": {"enabled": is_versioned}, "lifecycle": {"rule": [rule]}}
     script(service, (200, {}, '{"items": [{"name": "eu/log/notes/a", "size": 1}]}'), (200, {}, json.dumps(settings)))
     store = service.open("gcs", prefix="eu", object_lock_mode="COMPLIANCE", object_lock_days=1)
-    assert ["Add a lifecycle rule" in warning for warning in store.warnings()] == [True] * warns
+    assert ["Add a lifecycle rule" in warning for warning in store.list_weaknesses()] == [True] * warns
 
 
 @pytest.mark.parametrize("kind", ["gcs", "azure"])

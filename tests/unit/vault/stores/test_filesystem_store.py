@@ -95,7 +95,7 @@ def test_lists_the_others_if_a_snapshot_is_deleted_meanwhile(
 
 def test_missing_directory_counts_as_empty(store: filesystem.FilesystemStore, directory: Path) -> None:
     assert store.list_snapshots() == []
-    assert store.warnings() == []
+    assert store.list_weaknesses() == []
     assert store.clean(DAY) == []
     assert not directory.exists()
 
@@ -181,12 +181,12 @@ def test_warns_of_open_permissions_and_low_free_space(
     store: filesystem.FilesystemStore, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     put(store, NEW_NAME)
-    assert store.warnings() == []
+    assert store.list_weaknesses() == []
 
     directory.chmod(0o755)
     monkeypatch.setattr(filesystem.shutil, "disk_usage", lambda _path: type("Usage", (), {"free": 15}))
 
-    mode, free = store.warnings()
+    mode, free = store.list_weaknesses()
     assert "mode 0755" in mode
     assert "15 bytes free" in free
 

@@ -69,13 +69,13 @@ def test_old_snapshot_under_a_newer_name(directory: Path, tmp_path: Path, change
     for result in (fetch([store], NEWEST, tmp_path, 1, NOW), find(directory, 1, NOW)):
         assert result.copy.entry.name == GOOD
         assert [(entry["name"], "older snapshot" in entry["problem"]) for entry in result.rejected] == [(NEW, True)]
-    assert "is flagged" in fetch([store], Request.parse(NEW), tmp_path, 1, NOW).warnings[0]
+    assert "is flagged" in fetch([store], Request.parse(NEW), tmp_path, 1, NOW).doubts[0]
     summary = summarize_stores([store], 5, NOW)
     assert summary["latest"]["name"] == GOOD
     assert [line.split()[0] for line in summary["table"] if "  flagged" in line] == [NEW]
     upload = run_retention(store)
     assert upload.pruned == [OLD]
-    assert NEW in upload.warnings[0]
+    assert NEW in upload.remarks[0].text
 
 
 def test_old_snapshot_under_a_name_without_a_timestamp(directory: Path, tmp_path: Path) -> None:
@@ -99,7 +99,7 @@ def test_renamed_old_snapshot_causes_only_a_warning_if_the_original_is_deleted(d
     (directory / OLD).unlink()
     result = fetch([FilesystemStore(str(directory))], NEWEST, tmp_path, 3, NOW)
     assert result.copy.entry.name == NEW
-    assert f"lower Raft index than the older snapshot {GOOD}" in result.warnings[0]
+    assert f"lower Raft index than the older snapshot {GOOD}" in result.doubts[0]
 
 
 def test_many_damaged_manifests_hide_nothing(directory: Path, tmp_path: Path) -> None:
@@ -111,7 +111,7 @@ def test_many_damaged_manifests_hide_nothing(directory: Path, tmp_path: Path) ->
     assert summarize_stores([store], 5, NOW)["latest"]["name"] == GOOD
     assert _find_existing(store, "0" * 64) is None
     upload = run_retention(store)
-    assert (upload.problem, upload.prune_problem, upload.pruned, len(upload.warnings)) == (None, None, [OLD], 4)
+    assert (upload.problem, upload.prune_problem, upload.pruned, len(upload.remarks)) == (None, None, [OLD], 4)
 
 
 @pytest.mark.slow
@@ -168,7 +168,7 @@ def test_decoy_does_not_hide_a_higher_index(directory: Path, tmp_path: Path, has
         if has_original:
             assert result.copy.entry.name == GOOD
         else:
-            assert f"lower Raft index than the older snapshot {GOOD}" in result.warnings[0]
+            assert f"lower Raft index than the older snapshot {GOOD}" in result.doubts[0]
 
 
 def test_flag_reason_is_one_short_line(directory: Path, tmp_path: Path) -> None:
@@ -177,7 +177,7 @@ def test_flag_reason_is_one_short_line(directory: Path, tmp_path: Path) -> None:
         fetch([FilesystemStore(str(directory))], Request.parse(NEW), tmp_path, 1, NOW),
         find(directory / NEW, 1, NOW),
     ):
-        [warning] = result.warnings
+        [warning] = result.doubts
         assert warning.isprintable()
         assert len(warning) < 2000
 

@@ -1,17 +1,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the warning about a prefix with characters that nobody sees."""
+"""Test the note about a prefix with characters that nobody sees."""
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.filter import stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_store
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 
 
 @pytest.fixture
-def warnings(monkeypatch):
+def notes(monkeypatch):
     shown = []
-    monkeypatch.setattr("ansible.utils.display.Display.warning", lambda _self, text: shown.append(text))
+    monkeypatch.setattr(run_state, "report", shown.append)
     return shown
 
 
@@ -32,17 +33,17 @@ def warnings(monkeypatch):
         ("\u201cvault\u201d", "a quotation mark"),
     ],
 )
-def test_prefix_stays_and_the_warning_names_the_variable(warnings, prefix, cause):
+def test_prefix_stays_and_the_note_names_the_variable(notes, prefix, cause):
     (store,) = stores.stores({"type": "s3", "bucket": "b", "prefix": prefix}, "vault_store")
     assert store["prefix"] == prefix
-    (warning,) = warnings
-    assert f"{prefix!r} in vault_store has {cause}" in warning
+    (note,) = notes
+    assert f"{prefix!r} in vault_store has {cause}" in note.text
 
 
 @pytest.mark.parametrize("store", ["s3://b/vault \r\n", "s3://b/our vault/pr\xfcd", "s3://b", "/backups"])
-def test_usual_prefix_has_no_warning(warnings, store):
+def test_usual_prefix_has_no_note(notes, store):
     assert stores.stores(store, "vault_store")
-    assert not warnings
+    assert not notes
 
 
 @pytest.mark.parametrize("form", ["{} ", " {}", "{}\r\n", "{}\xa0", "\ufeff{}", "{}\u200b", '"{}"', "' {} '"])

@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, RefusedError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.copies import list_copies
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores import s3_client, s3_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.s3 import S3Store
@@ -123,14 +124,18 @@ def test_refuses_a_listing_without_an_end(client: Any, stub: Stubber, page: dict
         (LOCK, {**LOCKED, "ObjectLockRetainUntilDate": NOW}, "must last until 2026-11-26"),
     ],
 )
-def test_missing_protection_fails_or_warns(client: Any, stub: Stubber, options: Any, head: Any, problem: str) -> None:
+def test_missing_protection_fails_or_is_a_note(
+    client: Any, stub: Stubber, options: Any, head: Any, problem: str
+) -> None:
     strict = make_written_store(client, stub, **options)
     lenient = make_written_store(client, stub, **options, on_missing_protection="warn")
     for _unused in range(2):
         stub.add_response("head_object", head)
     with pytest.raises(FileError, match=problem):
         strict.check_protection(NAME)
-    assert problem in lenient.check_protection(NAME)[0]
+    [note] = lenient.check_protection(NAME)
+    assert isinstance(note, Note)
+    assert problem in note.text
 
 
 def test_missing_default_encryption_and_storage_class_are_warnings(client: Any, stub: Stubber) -> None:
@@ -149,7 +154,7 @@ def test_a_key_of_another_account_is_only_a_warning(client, stub, options, statu
         stub.add_response("head_object", {}, request)
     else:
         stub.add_client_error("head_object", str(status), http_status_code=status, expected_params=request)
-    assert [KEY in warning for warning in store.check_protection(NAME)] == [True] * count
+    assert [KEY in one.text for one in store.check_protection(NAME)] == [True] * count
 
 
 @pytest.mark.parametrize(
@@ -176,7 +181,7 @@ def test_default_encryption_is_compared_with_the_options(client, stub, default_k
         stub.add_response(operation, {})
     stub.add_response("get_bucket_encryption", {"ServerSideEncryptionConfiguration": rules})
     stub.add_response("get_public_access_block", {})
-    assert any("default" in warning for warning in make_store(client, **options).warnings()) is warns
+    assert any("default" in warning for warning in make_store(client, **options).list_weaknesses()) is warns
 
 
 def test_distinguishes_a_missing_lock_from_an_unreadable_lock(client: Any, stub: Stubber) -> None:
@@ -184,7 +189,9 @@ def test_distinguishes_a_missing_lock_from_an_unreadable_lock(client: Any, stub:
     for code, status in (("AccessDenied", 403), ("NoSuchObjectLockConfiguration", 404)):
         stub.add_response("head_object", {})
         stub.add_client_error("get_object_retention", code, http_status_code=status)
-    assert "s3:GetObjectRetention" in store.check_protection(NAME)[0]
+    [unconfirmed] = store.check_protection(NAME)
+    assert isinstance(unconfirmed, OpenPoint)
+    assert "s3:GetObjectRetention" in unconfirmed.text
     with pytest.raises(FileError, match="is COMPLIANCE, but the service reports none"):
         store.check_protection(NAME)
 

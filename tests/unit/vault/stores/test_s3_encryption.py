@@ -46,4 +46,4 @@ def test_only_a_refused_default_is_replaced_with_a_warning(monkeypatch, accepted
         return
     put(store).write_manifest(NAME, {})
     assert stored == [used, used]
-    assert any(f"={used}" in warning for warning in store.check_protection(NAME)) == (used != "aws:kms")
+    assert any(f"={used}" in one.text for one in store.check_protection(NAME)) == (used != "aws:kms")

@@ -265,9 +265,9 @@ def test_file_with_an_invalid_name_is_reported(tmp_path: Path) -> None:
         (directory / name).write_bytes(archives.archive())
         store.write_manifest(name, {"name": name, "sha256": hashlib.sha256(archives.archive()).hexdigest()})
         for result in (find(directory, 3, NOW), fetch([store], NEWEST, tmp_path, 3, NOW)):
-            assert shown in result.warnings[-1]
+            assert shown in result.doubts[-1]
             assert [entry["name"] for entry in result.rejected] == [shown] * is_newer
-        assert fetch([store], Request.parse(name), tmp_path, 3, NOW).warnings == []
+        assert fetch([store], Request.parse(name), tmp_path, 3, NOW).doubts == []
     summary = summarize_stores([store], 5, NOW)
     assert shown in summary["table"][-1]
     assert shown in summary["stores"][0]["warnings"][-1]

@@ -7,3 +7,4 @@ from __future__ import annotations
 
 LOGIN_FAILED = "Cannot log in to Vault from this host"
 SKIPPED = "Restore test skipped"
+OTHER_JOB = "The backup has succeeded, but its heartbeat also answers for another job."

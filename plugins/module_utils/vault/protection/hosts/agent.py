@@ -202,7 +202,7 @@ def complete(
     plan = derive_plan(settings.rpo, now, settings.destinations, deployed, settings.randomized_delay)
     settings = replace(settings, destinations=[StoreSpec(store) for store in plan.destinations])
     data_directory = _find_data_directory(host, settings, data_path) if plan.log_rpo else ""
-    return HostAgent(settings, data_directory, list(plan.warnings))
+    return HostAgent(settings, data_directory, list(map(str, plan.remarks)))
 
 
 def _find_problem(settings: HostSettings) -> str:

@@ -134,7 +134,7 @@ def _complete(settings: PodSettings, deployed: Deployed) -> CronJob:
         raise ConfigError(f"Cannot write the CronJob: {problem}")
     plan = derive_plan(settings.rpo, datetime.now(timezone.utc), settings.destinations, [deployed])
     settings = replace(settings, destinations=[StoreSpec(store) for store in plan.destinations])
-    return CronJob(settings, list(plan.warnings))
+    return CronJob(settings, list(map(str, plan.remarks)))
 
 
 def _find_problem(settings: PodSettings) -> str:

@@ -37,7 +37,7 @@ def write_with_job(kubectl: Kubectl, record: Options) -> tuple[bool, list[str]]:
     arguments = ["kit-record", f"--record={json.dumps(record)}"]
     try:
         line = job.run_agent(kubectl, arguments, r'(\{"changed": .*)', "has not written the record")
-        answer = sanitize(load_json(line), {"changed": int, "warnings": [str]})
+        answer = sanitize(load_json(line), {"changed": int, "remarks": [{"text": str}]})
     except (CustodesError, DataError) as error:
         return False, [f"{NO_RECORD} {error}"]
-    return bool(answer["changed"]), answer["warnings"]
+    return bool(answer["changed"]), [remark["text"] for remark in answer["remarks"]]

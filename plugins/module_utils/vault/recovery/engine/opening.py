@@ -76,7 +76,9 @@ def start(
             f"resume it, and may find the nodes locked. Set {settings.directory_variable} to an absolute path on a "
             "persistent volume."
         )
-    request = settle_namesake(settings.request, settings.namesake, settings.stores, terminal.warn)
+    request = settle_namesake(
+        settings.request, settings.namesake, settings.stores, lambda note: terminal.warn(str(note))
+    )
     lock_id = settings.get(DrillOptions).lock_id if settings.is_drill else ""
     opened = open_journal(directory, nodes, datetime.now(timezone.utc), lock_id, writes=not check_mode)
     run = Run(

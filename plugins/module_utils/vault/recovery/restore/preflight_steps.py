@@ -69,8 +69,8 @@ def choose(context: Context) -> None:
         # The record of the failure lists what was skipped.
         context.state["chosen"] = cast("ChosenSnapshot", context.clean(dict(error.skipped)))
         raise
-    for warning in passed_over.omit_described(found.warnings, found.to_dict()):
-        context.warn(warning)
+    for doubt in found.list_doubts():
+        context.warn(str(doubt))
     if found.tampering:
         context.warn(found.tampering)
     _report_evidence(context, found)
