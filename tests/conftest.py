@@ -58,10 +58,10 @@ def _configure_libraries() -> None:
     import yaml
     from hypothesis import settings
 
-    # Tests have no deadline, and CI generates the same examples in every run.
-    # `make test-all` tries four times as many.
-    examples = 100 if os.environ.get("LAB_EXTRA") == "1" else 25
-    settings.register_profile("custodes", deadline=None, derandomize=bool(os.environ.get("CI")), max_examples=examples)
+    # Every run generates the same examples, except `make test-all`, which tries four times as many at random.
+    is_search = os.environ.get("LAB_EXTRA") == "1"
+    examples = 100 if is_search else 25
+    settings.register_profile("custodes", deadline=None, derandomize=not is_search, max_examples=examples)
     settings.load_profile("custodes")
 
     # Otherwise, each S3 client parses the description of the API again, which takes 0.1 s of CPU time.

@@ -22,6 +22,9 @@ VALUES = st.recursive(
     lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=5), inner, max_size=3),
     max_leaves=8,
 )
+KEYS = st.text(min_size=1, max_size=5)
+# The key `id` is not free content, because it must match the name of the record's file.
+CONTENTS = st.dictionaries(KEYS.filter(lambda key: key != "id"), VALUES, max_size=4)
 
 
 def make_records(*contents: dict[str, Any]) -> Records:
@@ -88,13 +91,13 @@ def test_hash_does_not_cover_the_signature() -> None:
     assert chain.find_problems([(name, {**record, "signature": {"value": "x"}}) for name, record in RECORDS]) == []
 
 
-@given(st.lists(st.dictionaries(st.text(min_size=1, max_size=5), VALUES, max_size=4), max_size=4))
+@given(st.lists(CONTENTS, max_size=4))
 def test_hash_of_any_content_survives_a_json_round_trip(contents: list[dict[str, Any]]) -> None:
     linked_records = make_records(*contents)
     assert chain.find_problems([(name, json.loads(json.dumps(record))) for name, record in linked_records]) == []
 
 
-@given(st.dictionaries(st.text(min_size=1, max_size=5), VALUES, max_size=4), st.text(min_size=1, max_size=5), VALUES)
+@given(CONTENTS, KEYS, VALUES)
 def test_any_change_is_detected(content: dict[str, Any], key: str, value: Any) -> None:
     ((name, record),) = make_records(content)
     changed = {**record, key: value}
