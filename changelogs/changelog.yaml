@@ -1375,13 +1375,42 @@ releases:
         - vault_snapshot_fetch, vault_raft_snapshot_find - return ``passed_over``,
           the newer states that were not chosen, with the reason. The recovery record
           has the same list.
-      release_summary: A verdict now shows its evidence. The assessments of Vault,
-        the monitoring and the hosts report ``unknown`` where they had assumed success,
-        and all playbooks warn about a misspelled variable. A recovery shows one short
-        plan before its questions, offers both states after a mass deletion, and ends
-        with the remaining work. Deleted transit, PKI and SSH keys can come back to
-        a running cluster, and key shares open a KV secret in a snapshot without a
-        server. The steps of an upgrade are in ``docs/reference/upgrading.md``.
+      release_summary: |
+        A verdict now shows its evidence. The assessments of Vault, the monitoring and the hosts report ``unknown``
+        where they had assumed success, and all playbooks warn about a misspelled variable. A recovery shows one short
+        plan before its questions, offers both states after a mass deletion, and ends with the remaining work. Deleted
+        transit, PKI and SSH keys can come back to a running cluster, and key shares open a KV secret in a snapshot
+        without a server.
+
+        **Upgrade steps**
+
+        - Run ``protect_vault``, and replace your copies of the kit. An older copy runs its own release, so it cannot
+          warn that it is old.
+        - Repeat the ``pip install`` command on the controller. An AWS profile from ``aws login`` needs the new
+          package ``awscrt``.
+        - If a script reads the output of the kit's playbooks, set ``ANSIBLE_STDOUT_CALLBACK=default``. The exit codes
+          and the records' fields stay.
+        - On a terminal, the playbooks ask new questions: about a variable that looks misspelled, an old kit, and the
+          state to restore after a mass deletion. A recovery also shows its plan before most questions. Adapt a job
+          that answers the prompts.
+        - The agents' metrics move to the textfile directory of the running node_exporter, unless you have set a
+          directory other than the default. The backup agent makes that directory writable for its group, and replaces
+          the group ``root`` with its own. If another tool manages the directory, let it keep that change, or the
+          metrics stop.
+        - The assessments are stricter, as the bugfixes below describe, so a job with a ``fail_on`` variable can begin
+          to fail. Run each assessment once, and follow its fixes.
+        - ``prove_vault`` fails if the controller cannot read the store, which a recovery needs. Give the kit that
+          access.
+        - Run ``deploy_host_detection``, so that findings show the changed lines. Baselines and acceptances stay
+          valid, but open findings get new IDs. For a file that changed before the upgrade, the row has the whole
+          file.
+        - For a changed file, each entry of a finding's ``evidence.lines`` now begins with ``+``, ``-`` or ``@@``.
+          Adapt the scripts and log queries that read this field.
+        - Remove ``PrivateTmp``, ``ProtectHome``, ``InaccessiblePaths`` and ``PrivateNetwork`` from your drop-ins for
+          ``custodes-detection.service``. They hide places from the scan, so the host now counts as blind, and
+          ``HostDetectionBlind`` fires.
+        - If ``host_detection_allow`` has an entry for the mount units of snapd, remove it. It would also allow any
+          other unit with such a name.
       security_fixes:
         - restored nodes - an error about the AWS profile of an ``awskms`` seal hides
           the secrets in the output of a ``credential_process``.
@@ -1600,12 +1629,44 @@ releases:
           review reads the log backends of the Vault nodes. ``protect_vault`` keeps
           them in the recovery kit, with their logins encrypted. In a source''s ``match``,
           a field can have a list of patterns.'
-      release_summary: The playbooks now find out what they had to be told. A CA rotation
-        lists what depends on the old root, a rehearsal finds the parts of a drill,
-        the monitoring derives its targets from the inventory, and the log pipeline
-        accounts for the lines of a period. A deleted mount or auth method of Vault
-        comes back working. Read ``docs/reference/upgrading.md`` first, because ``deploy_vault``
-        now rotates the audit file and deletes its oldest copies.
+      release_summary: |
+        The playbooks now find out what they had to be told. A CA rotation lists what depends on the old root, a
+        rehearsal finds the parts of a drill, the monitoring derives its targets from the inventory, and the log
+        pipeline accounts for the lines of a period. A deleted mount or auth method of Vault comes back working. Read
+        the upgrade steps first, because ``deploy_vault`` now rotates the audit file and deletes its oldest copies.
+
+        **Upgrade steps**
+
+        - Run ``protect_vault``, and replace your copies of the kit. An older kit recovers with ansible-core 2.22, but
+          that version hides some of its names and paths. To read them, install the older ansible-core that the kit's
+          own page names.
+        - The controller's lock now installs ansible-core 2.22 with Python 3.13 or newer. Before you repeat the ``pip
+          install`` command, move the values that are no secrets out of your encrypted files. See
+          ``docs/reference/secrets-in-output.md``.
+        - ``deploy_vault`` now rotates the audit log daily, and keeps 90 files. To keep more, cover the file in your
+          own logrotate configuration first.
+        - After a recovery onto new machines or a failover, ``required_actions`` in the record also has the steps that
+          hand the cluster over. After a restore across a rekey, it has the step to rekey again. If a script fails on
+          a non-empty list, let it look for the kind ``repair`` in ``next_steps``.
+        - A time in ``vault_recovery_snapshot`` or ``vault_secrets_snapshot`` can now select a snapshot that is
+          flagged for a mass deletion. Check the times that your scripts pass.
+        - A pipeline, scanner or Alertmanager on a new host gets derived values, unless you set the variable. The
+          further inputs of a new pipeline need a larger queue, so the role can refuse a
+          ``fluent_bit_queue_max_bytes`` that was just sufficient.
+        - If Alertmanager runs with the feature flag ``receiver-name-in-metrics``, run ``test_alert_delivery`` again.
+          An earlier receipt cannot show a reload since its test, so it no longer counts.
+        - ``rotate_root_ca`` and ``recover_ca`` now search the hosts, contact their TLS listeners, update the agents'
+          CA files and restart Fluent Bit. To keep a port from being contacted, add it to ``ca_rotation_leave_out``.
+        - ``dr_drill`` now searches the hosts of its inventory, and a rehearsal writes ``drill.yml``, which no drill
+          uses unless you load it. The parts are stricter, so rehearse before the next drill. If a job on another host
+          renews a certificate, add ``schedule: external`` to ``dr_drill_certificates_renew``. Each of
+          ``dr_drill_alertmanagers`` now sends a test alert.
+        - ``deploy_log_pipeline`` now compresses the local copy, which therefore holds older lines. If a script reads
+          the rotated files of ``all.log``, let it read ``.gz`` files too. To keep plain files, set
+          ``fluent_bit_local_keep`` to another number than 10. The restart of this upgrade can ship a file again that
+          a program has renamed in the last ten minutes.
+        - ``prove_log_pipeline`` and ``deploy_log_pipeline`` print a report instead of one message for each host. They
+          fail for a ``files`` path whose files are one or two directories deeper.
       security_fixes:
         - 'Vault: Key shares no longer reach Ansible''s temporary module file, which
           stays after a kill. Without pipelining, this affected ``recover_vault_secrets``,
