@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run the commands that install the collection and create the recovery's login, as the manual prints them."""
+"""Run the commands that install the collection, create a login and use the modules, as the manual prints them."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ import shlex
 import subprocess
 
 import pytest
-from lab.documented import ROOT, commands
+from lab.documented import MODULES_PLAYBOOK, ROOT, commands
+from lab.playbook import Playbook
 from lab.processes import wait_for
 from tools import dist
 
@@ -82,3 +83,46 @@ def test_the_login_of_the_recovery_role_reads_the_canary(lab, tmp_path, request)
     client.auth.approle.login(printed["role_id"], printed["secret_id"])
     assert client.token != token
     assert client.read("secret/data/dr/canary")["data"]["data"] == {"value": "ok"}
+
+
+def test_the_playbook_of_the_modules_guide_takes_and_restores_a_snapshot(lab, tmp_path, request):
+    cluster = lab.cluster("guide-modules", nodes=1, awskms=False)
+    request.addfinalizer(cluster.destroy)
+    cluster.initialize()
+    client = cluster.client()
+    page = (ROOT / "docs/guides/modules.md").read_text()
+    file, snapshots = tmp_path / MODULES_PLAYBOOK, tmp_path / "snapshots"
+    file.write_text(re.findall(r"(?s)```yaml\n(.*?)```", page)[0])
+    take, check, restore = (one.text for one in commands(page) if one.text.startswith("ansible-playbook"))
+
+    # The token has only the rights that the guide names.
+    client.sys.create_or_update_policy("guide", 'path "sys/storage/raft/snapshot" {capabilities = ["read", "update"]}')
+    token = client.auth.token.create(policies=["guide"])["auth"]["client_token"]
+    env = {"VAULT_ADDR": cluster.leader().address, "VAULT_CACERT": str(cluster.ca_file), "VAULT_TOKEN": token}
+    playbook = Playbook({}, tmp_path / "run", name=str(file), env=env)
+
+    def run(command, snapshot_name=""):
+        options = shlex.split(re.sub(r"prod-\w+\.snap", snapshot_name, command))[2:]
+        finished = playbook.run(*options)
+        assert finished.rc == 0, finished.output
+
+    def has_policy():
+        return "deleted" in client.sys.list_policies()["policies"]
+
+    client.sys.create_or_update_policy("deleted", 'path "secret/*" {capabilities = ["read"]}')
+    run(take)
+    (snapshot,) = snapshots.glob("*.snap")
+    client.sys.delete_policy("deleted")
+
+    run(check, snapshot.name)
+    assert not has_policy()
+    assert list(snapshots.glob("*.snap")) == [snapshot]
+
+    run(restore, snapshot.name)
+    assert has_policy()
+    assert len(list(snapshots.glob("*.snap"))) == 2
+
+    client.sys.seal()
+    refused = playbook.run()
+    assert refused.rc != 0
+    assert "Take a snapshot of the present data" not in refused.output

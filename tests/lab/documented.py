@@ -46,6 +46,9 @@ _SEPARATORS = {"|", "||", "&&", ";", "&"}
 _SUBCOMMAND = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 
+MODULES_PLAYBOOK = "snapshot.yml"
+"""This playbook exists only in the guide to the modules. test_guide_commands.py runs its commands."""
+
 # `make test-rest` does not download these programs.
 EXTRA_PROGRAMS = {program.name: program for program in (KUBECTL, HELM)}
 _RUN_ELSEWHERE = ("ansible-builder", "ansible-vault", "aws")
@@ -177,6 +180,8 @@ def _ansible(name: str) -> str:
 def _check_playbook(arguments: Sequence[str]) -> Iterator[str]:
     """Check the playbook, options and tags with ansible-playbook. Check that the playbook knows each variable."""
     yield from _check_playbook_options(arguments)
+    if MODULES_PLAYBOOK in arguments:
+        return
     playbooks = [
         f"playbooks/{argument.removeprefix(COLLECTION)}.yml"
         for argument in arguments
