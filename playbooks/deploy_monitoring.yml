@@ -146,12 +146,6 @@
         tasks_from: operator
       when: monitoring_kubernetes | default('') is truthy
 
-    - name: Assess the monitoring in the cluster
-      ansible.builtin.import_tasks: tasks/assess_monitoring.yml
-      vars:
-        __assess_monitoring_optional: true
-      when: monitoring_kubernetes | default('') is truthy and monitoring_rules_state | default('present') == 'present'
-
 # This play fails if Vault is unavailable, which must not prevent the installation of the alerts.
 - name: Install the Vault canary
   hosts: "{{ __monitoring_patterns.vault_canary | custodes.security_dr._hosts }}"
@@ -162,9 +156,23 @@
   roles:
     - role: custodes.security_dr.vault_canary
 
+- name: Assess the monitoring in the cluster
+  hosts: "{{ 'localhost' if __monitoring_pods or monitoring_kubernetes | default('') else '!all' }}"
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars:
+    <<: *shared
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  tasks:
+    - name: Assess the monitoring in the cluster
+      ansible.builtin.import_tasks: tasks/assess_monitoring.yml
+      vars:
+        __assess_monitoring_ends_deployment: true
+      when: monitoring_kubernetes | default('') is truthy and monitoring_rules_state | default('present') == 'present'
+
 - name: Assess the monitoring
-  # The task runs on the first of these hosts. In a run without a Prometheus, it only repeats the warnings about the variables.
-  hosts: "{{ (__monitoring_servers + ['localhost'] + query('ansible.builtin.inventory_hostnames', *__monitoring_hosts)) | custodes.security_dr._hosts }}"
+  hosts: "{{ __monitoring_patterns.prometheus | custodes.security_dr._hosts }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars: *shared
@@ -173,6 +181,8 @@
     - name: Assess the monitoring
       ansible.builtin.import_tasks: tasks/assess_monitoring.yml
       vars:
-        __assess_monitoring_optional: true
-        __assess_monitoring_has_prometheus: "{{ inventory_hostname in __monitoring_servers }}"
+        __assess_monitoring_ends_deployment: true
         monitoring_rules_promtool: "{{ __monitoring_promtool | default('promtool') }}"
+
+- name: Report the open points and the notes that no assessment has shown
+  ansible.builtin.import_playbook: plays/_end_job.yml

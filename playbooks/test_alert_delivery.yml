@@ -89,16 +89,13 @@
       when: not ansible_check_mode
       block:
         - name: Ask for confirmation
-          custodes.security_dr._prompt:
-            prompt: Each instance sends one test alert for each planned receiver. This pages people. Type yes to continue
+          custodes.security_dr._report:
+            risk:
+              name: test_page
+              text: Each instance sends one test alert for each planned receiver. This pages people.
+              variable: alert_delivery_confirm
+              is_purpose: true
           when: not alert_delivery_confirm | default(false) | bool
-          register: __alert_delivery_answer
-
-        - name: Check the confirmation
-          ansible.builtin.assert:
-            that: alert_delivery_confirm | default(false) | bool or __alert_delivery_answer.user_input | default('') == 'yes'
-            fail_msg: The test was not confirmed. No alert was sent. Type yes, or set alert_delivery_confirm=true.
-            quiet: true
 
         - name: Send a test alert to each receiver
           custodes.security_dr.alertmanager_delivery_test:

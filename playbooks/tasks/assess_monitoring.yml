@@ -1,9 +1,8 @@
 ---
 # Assess the monitoring from the first host of the play, which needs promtool but not root.
-# With __assess_monitoring_optional, an assessment that cannot run is only a warning.
+# Its report has the open points and the notes of the run. If it cannot run after a deployment, it adds an open point instead.
 - name: Predict who is paged for each failure
   custodes.security_dr._monitoring_assessment:
     settings:
-      is_optional: "{{ __assess_monitoring_optional | default(false) }}"
-      has_prometheus: "{{ __assess_monitoring_has_prometheus | default(true) }}"
+      ends_deployment: "{{ __assess_monitoring_ends_deployment | default(false) }}"
   run_once: true # noqa: run-once[task]

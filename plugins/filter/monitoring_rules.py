@@ -11,7 +11,7 @@ short_description: Select the alert rules for one Prometheus server from a file 
 version_added: 1.0.0
 description:
   - Keeps the rules of the given components, replaces the job names, adds labels, and applies overrides.
-  - Warns if an override makes an alert miss the objective of two minutes.
+  - Reports a note if an override makes an alert miss the objective of two minutes.
 author: the custodes.security_dr authors (@custodes)
 positional: _input
 options:
@@ -98,7 +98,6 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
 from ansible.errors import AnsibleFilterError
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import AlertingError
 
 
@@ -134,6 +133,7 @@ def monitoring_rules(
     from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts import overrides as changes
     from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.declarations import map_rules
     from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alerts.rules import select
+    from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 
     overrides, labels, plan = overrides or {}, labels or {}, _plan or {}
     by_severity = {name: value for name, value in labels.items() if isinstance(value, Mapping)}
@@ -157,9 +157,8 @@ def monitoring_rules(
     except AlertingError as error:
         raise AnsibleFilterError(str(error)) from error
     if _plan:
-        rules = fitting.omit_unfit_alerts(rules, _plan, overrides, Display().warning)
-    for warning in budget.describe_late_alerts(standard, rules):
-        Display().warning(warning)
+        rules = fitting.omit_unfit_alerts(rules, _plan, overrides, run_state.report)
+    run_state.report(*budget.describe_late_alerts(standard, rules))
     if plan.get("awaited"):
         rules = awaited.hold_alerts(rules, plan["awaited"], all_jobs)
     return targets.add_expected(rules, expected)

@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - The module queries the receiver's API until the API returns an alert that contains O(marker). Only then does the
     alert count as delivered.
-  - The module searches the first 100 open alerts. It warns if the alert is not among them and there may be more.
+  - The module searches the first 100 open alerts. A note says if it may have missed the alert.
   - A webhook receiver must provide a URL that returns the received alerts.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -75,6 +75,13 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+remarks:
+  description: The notes, each with C(kind), C(text), C(advice) and C(command).
+  returned: if there is a note
+  type: list
+  elements: dict
+  sample: [{kind: note, text: The module searched only the first 100 open alerts., advice: "", command: ""}]
+  version_added: 2.0.0
 arrived:
   description: Whether the alert arrived. If O(acknowledged) is set, the alert must also be acknowledged.
   returned: always
@@ -119,6 +126,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     wait_for,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 
 
 def main() -> None:
@@ -149,7 +157,7 @@ def _wait_for_alert(module: SecurityDrModule) -> dict[str, Any]:
     if kind == "webhook" and options["acknowledged"]:
         raise AlertingError("The webhook type does not report acknowledgements. Remove the acknowledged option.")
     if kind == "opsgenie":
-        module.warn(OPSGENIE_ENDS)
+        module.report(Note(OPSGENIE_ENDS))
     login = (options["url_username"] or "", options["url_password"] or "")
     auth_headers = build_auth_headers(kind, options["token"] or "")
     http = Http(url, options["ca_cert"] or "", *login, options["timeout"], f"The {kind}", auth_headers)
@@ -166,9 +174,11 @@ def _wait_for_alert(module: SecurityDrModule) -> dict[str, Any]:
     delivered, seconds, problem = wait_for(poll, options["wait"])
     # This is not a problem in the result, because a drill tests the API with a marker that does not exist yet.
     if not arrived and receiver.is_incomplete:
-        module.warn(
-            f"The module searched only the first {PAGE_SIZE} open alerts of {hide_url(url)}, so it may have missed the "
-            "alert. Close the alerts that you no longer need."
+        module.report(
+            Note(
+                f"The module searched only the first {PAGE_SIZE} open alerts of {hide_url(url)}, so it may have "
+                "missed the alert. Close the alerts that you no longer need."
+            )
         )
     if not delivered and arrived and not problem:
         problem = "The alert arrived, but no operator acknowledged it."

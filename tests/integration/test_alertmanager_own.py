@@ -18,6 +18,7 @@ import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.routing import (
     find_routes,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPTED_OPTION
 from integration.run_ansible import Ansible
 from lab.alertmanager import PACKAGE, Alertmanager, with_template
 from lab.debian import debian_program
@@ -76,6 +77,7 @@ class Site:
             "group": GROUP,
             "amtool": str(amtool),
             "url": self.server.url,
+            ACCEPTED_OPTION: ["exposed_receiver_url", "exposed_telegram_token"],
         }
 
     def configure(self, **options: Any) -> dict[str, Any]:
@@ -284,7 +286,7 @@ def test_the_role_keeps_go_templates_and_the_playbook_asks(start: Callable[..., 
 """)
     playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.yml"))
     refused = playbook.run("-vvv", "--diff")
-    assert "The test was not confirmed. No alert was sent." in refused.flat_output
+    assert "add: -e alert_delivery_confirm=true" in refused.flat_output
     assert INLINE not in refused.output
     assert not site.get("alerts")
     confirmed = playbook.run(alert_delivery_confirm=True)

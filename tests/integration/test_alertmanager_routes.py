@@ -26,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     compute_config_hash,
     serialize_config,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPTED_OPTION
 from integration.run_ansible import Ansible, check_and_apply_twice, task
 from lab.alertmanager import PACKAGE, Alertmanager
 from lab.cases import refusals
@@ -125,6 +126,7 @@ class Site:
             "amtool": str(debian_program(PACKAGE, "amtool")),
             "url": self.server.url,
             "replace": True,
+            ACCEPTED_OPTION: ["exposed_receiver_url"],
         }
         return {**defaults, **overrides}
 
@@ -260,7 +262,10 @@ def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_pat
     roles = [{**role, "check_mode": True}, role, role, {**role, "alertmanager_routes_state": "absent"}]
     plays = [{"hosts": "localhost", "gather_facts": False, "roles": [item]} for item in roles]
     (tmp_path / "play.json").write_text(json.dumps(plays))
-    result = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.json")).run("-vvv", "--diff")
+    playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.json"))
+    assert "-e custodes_accept_risks=exposed_receiver_url" in playbook.run().flat_output
+    assert site.dest.read_bytes() == site.theirs
+    result = playbook.run("-vvv", "--diff", custodes_accept_risks="exposed_receiver_url")
     assert result.rc == 0, result.output
     assert not any(secret in result.output for secret in SECRETS.values())
     assert ["\nchanged: " in play for play in result.output.split("\nPLAY [")[1:]] == [True, True, False, True]

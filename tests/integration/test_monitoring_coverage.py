@@ -42,8 +42,8 @@ def estate(tmp_path_factory):
 
 
 def test_the_job_that_has_the_series_is_named(estate):
-    (warning,) = describe_gaps(estate, ["prometheus"], {}, wait=90)
-    assert "monitoring_rules_jobs: {node: [node_exporter]}" in warning
+    (remark,) = describe_gaps(estate, ["prometheus"], {}, wait=90)
+    assert "monitoring_rules_jobs: {node: [node_exporter]}" in remark.text
 
 
 @pytest.mark.parametrize(
@@ -58,18 +58,18 @@ def test_the_job_that_has_the_series_is_named(estate):
         ("certificates", {}, ["certificates"]),
     ],
 )
-def test_each_gap_of_an_enabled_component_is_one_warning(estate, component, names, expected):
-    warnings = describe_gaps(estate, ["prometheus", component], {"node": "node_exporter", **names}, wait=90)
-    assert len(warnings) == len(expected), warnings
-    assert all(text in warning for text, warning in zip(expected, warnings, strict=True))
+def test_each_gap_of_an_enabled_component_is_one_remark(estate, component, names, expected):
+    remarks = describe_gaps(estate, ["prometheus", component], {"node": "node_exporter", **names}, wait=90)
+    assert len(remarks) == len(expected), remarks
+    assert all(text in remark.text for text, remark in zip(expected, remarks, strict=True))
 
 
-def test_a_refused_query_is_a_warning(estate):
+def test_a_refused_query_is_an_open_point(estate):
     def proxy(method, path):
         return (403, "forbidden") if "/query" in path else estate._http(method, path)
 
-    (warning,) = describe_gaps(Client(proxy, "proxy"), ["prometheus"], {})
-    assert "403" in warning
+    (remark,) = describe_gaps(Client(proxy, "proxy"), ["prometheus"], {})
+    assert ("403" in remark.text, remark.kind) == (True, "open_point")
 
 
 def test_a_target_without_a_first_scrape_is_not_reported_as_missing(estate):
@@ -78,8 +78,8 @@ def test_a_target_without_a_first_scrape_is_not_reported_as_missing(estate):
 
     wait_for("the discovery", estate.list_targets)
     client = Client(before_the_first_scrape, "new")
-    (warning,) = describe_gaps(client, ["prometheus", "loki", "vault_canary"], {}, wait=0)
-    assert "not scraped" in warning
+    (remark,) = describe_gaps(client, ["prometheus", "loki", "vault_canary"], {}, wait=0)
+    assert "not scraped" in remark.text
 
 
 @pytest.mark.parametrize("dropped", [False, True])
@@ -90,10 +90,10 @@ def test_a_replica_label_is_reported_unless_it_is_dropped(tmp_path, dropped):
         server._config["alerting"]["alert_relabel_configs"] = [{"action": "labeldrop", "regex": "prometheus_replica"}]
     server.start()
     try:
-        warnings = describe_gaps(connect(server), [], {})
+        remarks = describe_gaps(connect(server), [], {})
     finally:
         server.kill()
-    assert ["prometheus_replica" in warning for warning in warnings] == ([] if dropped else [True])
+    assert ["prometheus_replica" in remark.text for remark in remarks] == ([] if dropped else [True])
 
 
 def test_only_the_vault_node_without_a_telemetry_block_is_reported(lab, tmp_path):
@@ -118,5 +118,5 @@ def test_only_the_vault_node_without_a_telemetry_block_is_reported(lab, tmp_path
         server.start()
         cluster.initialize(wait_voters=False)
         wait_for("two scrapes", lambda: len(server.query("count by (instance) (vault_core_unsealed)")) == 2, 60)
-        (warning,) = describe_gaps(connect(server), ["vault"], {}, wait=90)
-    assert [address in warning for address in addresses] == [False, False, True]
+        (remark,) = describe_gaps(connect(server), ["vault"], {}, wait=90)
+    assert [address in remark.text for address in addresses] == [False, False, True]

@@ -29,7 +29,7 @@ from lab.alertmanager import Alertmanager
 from lab.debian import debian_program
 from lab.exporter import Exporter
 from lab.playbook import Playbook
-from lab.processes import wait_for
+from lab.processes import free_port, wait_for
 from lab.prometheus import Prometheus
 from lab.receiver import Receiver
 from tools.checkout import ROOT
@@ -104,11 +104,11 @@ def stack(tmp_path_factory):
         yield running
 
 
-def plan(stack, warn=print, changes=None, **options):
+def plan(stack, report=print, changes=None, **options):
     server = client.Prometheus(client.Http(stack.prometheus.url), stack.prometheus.url)
     defaults = {name: option.get("default") for name, option in SPEC.items()}
     defaults["rules"] = monitoring_rules(load_declarations(), [], "", _for_trial=True, **changes or {})
-    return STANDARD | make_plan(server, {**defaults, "check_mode": False, **options}, None, warn)
+    return STANDARD | make_plan(server, {**defaults, "check_mode": False, **options}, None, report)
 
 
 def list_alerts(planned, **options):
@@ -211,9 +211,9 @@ def test_one_run_pages_for_a_dead_log_backend_and_for_nothing_else(tmp_path):
         assert not list(file.parent.glob("rules/*"))
 
         file.with_name("own.yml").write_text("groups: []")
-        result = playbook.run(monitoring_rules_lables={})
+        result = playbook.run(monitoring_rules_lables={}, custodes_accept_risks="ignored:monitoring_rules_lables")
         assert result.rc == 0, result.output
-        assert "monitoring_rules_lables" in result.output.partition("NEEDS ATTENTION")[2]
+        assert "monitoring_rules_lables" in result.output.partition("Notes:")[2]
         assert "Could not match" not in result.output
         assert file.read_text() == text.replace("- own.yml", f'- "{entry}"\n- own.yml')
         assert file.with_name(f"{file.name}.before-custodes").read_text() == text
@@ -244,8 +244,24 @@ def test_the_documented_import_reads_the_operators_directory(stack, tmp_path):
         alertmanager_routes_reload=False,
     )
     (playbook.cwd / "alertmanager.yml").write_text(json.dumps(stack.routing))
-    result = playbook.run("--limit=mon", monitoring_rules_lables={})
+    result = playbook.run(
+        "--limit=mon", monitoring_rules_lables={}, custodes_accept_risks="ignored:monitoring_rules_lables"
+    )
     assert result.rc == 0, result.output
-    assert "Warning: monitoring_rules_lables" in result.output
+    assert "monitoring_rules_lables" in result.output.partition("Notes:")[2]
     assert "Cannot assess" not in result.output
     assert stack.hooks.http in (tmp_path / "written.yml").read_text()
+
+
+@pytest.mark.extra
+def test_the_run_ends_with_its_remarks_also_if_the_assessment_cannot_run(tmp_path):
+    with start_stack(tmp_path) as stack:
+        file = stack.prometheus.config_file
+        file.write_text(yaml.safe_dump(json.loads(file.read_text())))
+        playbook = make_playbook(tmp_path, ["prometheus"], monitoring_rules_url=stack.prometheus.url)
+        result = playbook.run(monitoring_prometheus=f"http://127.0.0.1:{free_port()}")
+    open_points, _, notes = result.flat_output.partition("Open points:")[2].partition("Notes:")
+    assert result.rc != 0
+    assert "Cannot assess the monitoring" in open_points, result.output
+    assert "does not install Watchdog" in notes
+    assert file.with_name("rules").joinpath("monitoring-health.yml").exists()

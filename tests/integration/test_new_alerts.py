@@ -60,10 +60,10 @@ def certificate(days, labels=""):
     return f"probe_ssl_earliest_cert_expiry{labels} {time.time() + days * 86400}"
 
 
-def list_announced(warnings):
-    assert not [text for text in warnings if "Cannot evaluate" in text]
+def list_announced(remarks):
+    assert not [text for text in map(str, remarks) if "Cannot evaluate" in text]
     # The server has no Alertmanager.
-    return {text.split()[3] for text in warnings if text.startswith("The new alert")} - {
+    return {text.split()[3] for text in map(str, remarks) if text.startswith("The new alert")} - {
         "PrometheusNotificationsFailing"
     }
 
@@ -93,9 +93,9 @@ def read_stack(prometheus):
 )
 def test_an_unfit_alert_is_omitted_and_a_real_failure_is_announced(estate, metrics, omitted, announced):
     estate.export(metrics)
-    warnings = []
-    assert plan(estate, warnings.append)["unfit"].keys() == omitted
-    assert list_announced(warnings) == announced
+    remarks = []
+    assert plan(estate, remarks.append)["unfit"].keys() == omitted
+    assert list_announced(remarks) == announced
 
 
 @pytest.mark.parametrize(
@@ -113,10 +113,10 @@ def test_the_alert_for_the_leader_is_installed_and_names_what_it_cannot_see(esta
     # A counter needs two samples to show that it has stopped.
     estate.export(metrics)
     estate.export(metrics)
-    warnings = []
-    assert not plan(estate, warnings.append)["unfit"]
-    assert ("VaultNoLeader" in list_announced(warnings)) == is_announced
-    assert any("VaultNoLeader (critical) cannot fire" in text for text in warnings) == is_silent
+    remarks = []
+    assert not plan(estate, remarks.append)["unfit"]
+    assert ("VaultNoLeader" in list_announced(remarks)) == is_announced
+    assert any("VaultNoLeader (critical) cannot fire" in text for text in map(str, remarks)) == is_silent
 
 
 @pytest.mark.parametrize("change", [{"threshold": "1h"}, {"enabled": True}, {"enabled": False}])
@@ -142,9 +142,9 @@ def test_prometheus_accepts_the_query_of_every_alert_and_of_every_need(estate):
     rules = monitoring_rules(load_declarations(), [], "", _for_trial=True)
     for group in rules["groups"]:
         group["rules"] += [{**rule, "expr": rule["unmet_if"]} for rule in group["rules"] if "unmet_if" in rule]
-    warnings = []
-    plan(estate, warnings.append, rules=rules, components=STANDARD["components"], expected_targets={"prometheus": 2})
-    assert {"VaultDown", "MonitoringTargetVanished", "VaultCanarySilent"} <= list_announced(warnings)
+    remarks = []
+    plan(estate, remarks.append, rules=rules, components=STANDARD["components"], expected_targets={"prometheus": 2})
+    assert {"VaultDown", "MonitoringTargetVanished", "VaultCanarySilent"} <= list_announced(remarks)
 
 
 def test_the_form_for_pods_is_evaluated(estate):
@@ -160,10 +160,10 @@ def test_the_form_for_pods_is_evaluated(estate):
     servers = Mock(prometheus=[], alertmanagers=[], kubectl=Mock(namespace="m"))
     wishes = Wishes(["auto"], {}, {}, partial(monitoring_rules, components=[], prometheus="", _for_trial=True))
     choice = Choice(servers, read_stack(estate.prometheus).monitors[0], wishes, Record("a", workloads))
-    warnings = []
-    assert choice.make_plan(Record("a"), None, [], warnings.append)["unfit"].keys() == {WARNING, CRITICAL}
-    assert list_announced(warnings) == {"VaultDown", "VaultSnapshotStale"}
-    assert [pod for pod in workloads[0].pods if pod in str(warnings)] == ["vault-1"]
+    remarks = []
+    assert choice.make_plan(Record("a"), None, [], remarks.append)["unfit"].keys() == {WARNING, CRITICAL}
+    assert list_announced(remarks) == {"VaultDown", "VaultSnapshotStale"}
+    assert [pod for pod in workloads[0].pods if pod in str(remarks)] == ["vault-1"]
 
 
 @pytest.mark.parametrize("health", [Health.PROVEN, Health.REFUSING])

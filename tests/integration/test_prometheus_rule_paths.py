@@ -117,13 +117,13 @@ def test_host_without_pyyaml(start: Start, reload: Runner, rules: Path, monkeypa
 def test_mount_of_a_replaced_file_is_reported(
     start: Start, reload: Runner, rules: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    warnings: list[str] = []
-    monkeypatch.setattr(reload.module.SecurityDrModule, "warn", lambda _module, text: warnings.append(text))
+    remarks: list[object] = []
+    monkeypatch.setattr(reload.module.SecurityDrModule, "report", lambda _module, *new: remarks.extend(new))
     (rules.parents[1] / "inside/a.yml").touch()
     reload.options["url"] = start("inside/*.yml", mount=("rules/a.yml", "inside/a.yml")).url
     rules.unlink()
     assert reload()["changed"]
-    assert "same name as the removed file" in warnings[0]
+    assert "same name as the removed file" in str(remarks[0])
     write_rules(rules, expr="up > 2")
     assert f"inside/a.yml differ from {rules}: A differs" in reload.fails()["msg"]
     write_rules(rules.with_name("b.yml"), alert="C")

@@ -125,7 +125,7 @@ def test_the_printed_command_proves_a_pager_beside_a_heartbeat(start, tmp_path):
     team.hooks.answer("pager", 200)
     team.hooks.forget("pager")
 
-    assert "was not confirmed" in playbook.run(*words).flat_output
+    assert "add: -e alert_delivery_confirm=true" in playbook.run(*words).flat_output
     assert not team.hooks.arrived("pager")
     result = playbook.run(*words, alert_delivery_confirm=True)
 

@@ -75,8 +75,8 @@ class Operator:
         return finished
 
     def deploy(self, **variables):
-        """Leave out the assessment, which takes a while."""
-        return self.run("deploy_monitoring", monitoring_rules_promtool="missing", **variables)
+        """Leave out the rows of the assessment that take a while."""
+        return self.run("deploy_monitoring", monitoring_assess_skip=list(ROWS), **variables)
 
     def read_verdicts(self):
         rows = json.loads((self.directory / "monitoring-assessment.json").read_text())["rows"]
@@ -93,7 +93,7 @@ def follow_the_steps(kubernetes, stack, vault, receiver, directory, steps):
     data = {"server.hcl": values["server"]["ha"]["raft"]["config"]}
     kubernetes.request("PATCH", f"/api/v1/namespaces/{vault.namespace}/configmaps/vault-config", {"data": data})
     (directory / "FILE").write_text(f"{receiver.http}/heartbeat\r\n")
-    [command] = re.findall("`(.*)`", steps)
+    [command] = re.findall("(?m)^ +(tr -d .*)$", steps)
     subprocess.run(["sh", "-c", command], cwd=directory, env=kubernetes.environment, check=True)
     kubernetes.kubectl("apply", f"--filename={directory}/heartbeat.alertmanagerconfig.yml")
     stack.deploy(directory / "kube-prometheus-stack.values.yml", replicas=2)
@@ -110,19 +110,22 @@ def test_a_stack_is_quiet_and_then_pages_for_vault_and_its_backups(kubernetes, s
     assert "the context lab" in operator.run("assess_monitoring").output
     assert set(operator.read_verdicts().values()) <= {"nobody", "unknown"}
 
-    steps = operator.deploy().output
+    steps = operator.deploy(monitoring_rules_kubernetes_apply=False).output
     assert "NOT APPLIED" in steps
     assert not list_objects(kubernetes, stack)
     kubernetes.kubectl("apply", "--dry-run=server", f"--filename={tmp_path}/monitoring-health.prometheusrule.yml")
     follow_the_steps(kubernetes, stack, vault, receiver, tmp_path, steps)
     applied = operator.run("deploy_monitoring", monitoring_rules_kubernetes_apply=True)
-    assert "LEFT TO DO" not in applied.output, applied.output
-    assert operator.read_verdicts() == dict.fromkeys(ROWS, "paged"), applied.output
+    assert not re.search("Merge |Without a dead man's switch|Check the heartbeat", applied.flat_output), applied.output
     assert not count_changes(operator.deploy(monitoring_rules_kubernetes_apply=True))
 
     wait_for(
         "the rules have run for longer than their `for`", lambda: stack.query("security:rules:info offset 90s"), 300
     )
+    # MonitoringTargetVanished compares with the past of the rules.
+    wait_for("the rules have a past", lambda: stack.query("security:rules:info offset 3m"), 300)
+    assessed = operator.run("assess_monitoring")
+    assert operator.read_verdicts() == dict.fromkeys(ROWS, "paged"), assessed.output
     assert [alert["alertname"] for alert in stack.query("ALERTS")] == ["Watchdog"]
     assert not receiver.arrived("pager")
     operator.run("test_alert_delivery", alert_delivery_confirm=True)

@@ -22,6 +22,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.estate import
 from ansible_collections.custodes.security_dr.plugins.module_utils.estate.derived import Derived
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.files import SIGNATURE
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus import rule_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import list_unset, open_inventory
 
@@ -63,6 +65,7 @@ class ActionModule(Action):
         except CustodesError as error:
             return {"failed": True, "msg": f"Cannot derive the settings from the inventory: {error}"}
         self._show(step, result)
+        run_state.report(*map(Note, result.notes), host=self._host)
         # Check mode has not written a new CA file, and an agent refuses a configuration with a missing file.
         settings = derived.omit_ca_files(result.settings, self._missing_files)
         return {"changed": self._has_changed, "settings": settings, **result.private}
@@ -89,7 +92,7 @@ class ActionModule(Action):
             return
         lines = [f"  {name}: {json.dumps(value, ensure_ascii=False)}" for name, value in result.settings.items()]
         heading = [f"Derived from the inventory, for {self._host}:"] if lines else []
-        for line in (*heading, *lines, *result.notes):
+        for line in (*heading, *lines):
             Display().display(escape_line(line))
 
     def _derive_peers(self) -> Derived:
@@ -108,8 +111,7 @@ class ActionModule(Action):
     def _find_exporter(self) -> Derived:
         host = node_exporter.Observation(**self._call("node_exporter", {})["observation"])
         node_exporter.check_installation(host)
-        for warning in node_exporter.list_warnings(host, self._host):
-            Display().warning(warning)
+        run_state.report(*node_exporter.list_open_points(host), host=self._host)
         return Derived(private={"has_exporter": host.is_running})
 
     def _derive_scraping(self) -> Derived:
@@ -136,7 +138,9 @@ class ActionModule(Action):
             proposal = derived.propose_checks(self._inventory, self._host)
         except (CustodesError, AnsibleError) as error:
             # The scanner must not depend on the variables of other jobs.
-            Display().warning(escape_line(f"Host detection gets no checks of Vault and of the log backend: {error}"))
+            text = f"Host detection gets no checks of Vault and of the log backend: {error}"
+            fix = Fix("Correct that, or set host_detection_infrastructure.")
+            run_state.report(OpenPoint(text, fix), host=self._host)
             return Derived()
         if not proposal.settings:
             return proposal
@@ -149,8 +153,5 @@ class ActionModule(Action):
             "will_ship_findings": inputs is None or directory in str(inputs),
         }
         host = self._call("checks", request)
-        for note in host["notes"]:
-            # Ansible shows each text once, however many hosts have it.
-            Display().warning(escape_line(f"On at least one host: {note}"))
         settings = {"host_detection_infrastructure": host["checks"]} if host["checks"] else {}
-        return Derived(settings, notes=proposal.notes)
+        return Derived(settings, notes=[*proposal.notes, *host["notes"]])

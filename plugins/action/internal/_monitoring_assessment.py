@@ -10,7 +10,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import (
     CustodesError,
@@ -20,7 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
     AssessmentSettings,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import NEVER, Fix, Note, OpenPoint
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_input import (
     Execute,
@@ -30,11 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.monitoring_in
     run_step,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
-    Reader,
-    get_start_warnings,
-    repeat_warnings,
-)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 
 
 class ActionModule(Action):
@@ -47,9 +43,6 @@ class ActionModule(Action):
         super().run(tmp, task_vars)
         options, variables = to_plain(self._task.args), task_vars or {}
         given = options.get("settings", {})
-        if not given.get("has_prometheus", True):
-            repeat_warnings(variables)
-            return {"changed": False, "skipped": True}
         is_listing = options.get("step") == "list_alertmanagers"
         reader = Reader("assess_monitoring", self._templar, variables)
         try:
@@ -63,9 +56,10 @@ class ActionModule(Action):
             return self._show(assessment, settings, variables)
         except CustodesError as error:
             message = f"Cannot {'find the Alertmanagers' if is_listing else 'assess the monitoring'}. {error}"
-            repeat_warnings(variables)
-            if given.get("is_optional") and (reader.get("monitoring_assess_fail_on") or NEVER) == NEVER:
-                Display().warning(f"{message} To repeat only this step, run assess_monitoring.")
+            if given.get("ends_deployment") and (reader.get("monitoring_assess_fail_on") or NEVER) == NEVER:
+                # In check mode, the servers may not be installed yet.
+                kind = Note if self._task.check_mode else OpenPoint
+                run_state.report(kind(message, Fix("To repeat only this step, run assess_monitoring.")))
                 return {"changed": False}
             return {"failed": True, "msg": message, "error_type": type(error).__name__}
 
@@ -86,7 +80,7 @@ class ActionModule(Action):
         self, assessment: Mapping[str, Any], settings: AssessmentSettings, variables: Mapping[str, Any]
     ) -> dict[str, Any]:
         access = _describe_access(settings)
-        built = report.build_report(assessment, get_start_warnings(variables), list_inventories(variables), access)
+        built = report.build_report(assessment, list_inventories(variables), access)
         stem = Path(settings.assess_directory, report.NAME)
         return conclude(built, assessment, stem, settings.assess_fail_on, check_mode=self._task.check_mode)
 

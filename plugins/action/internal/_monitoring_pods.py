@@ -27,10 +27,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.objects import Objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import Servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.coverage import TEXT_FILES
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import ask_to_apply
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubernetes_objects import Object
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.tls import create_tls_context
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import confirm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import read_certificates
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import format_manifest, write_file
@@ -55,6 +57,7 @@ class ActionModule(Action):
     _variables: dict[str, Any]
     _servers: Servers
     _has_written = False
+    _is_unanswered = False
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Run the task."""
@@ -87,13 +90,22 @@ class ActionModule(Action):
         consent = read_consent(self._settings["apply"], "monitoring_rules_kubernetes_apply", self._variables)
         if consent is not None:
             return consent
-        return ask_to_apply(partial(ask, is_secret=False), change, self._servers.kubectl.describe_place())
+        offer = f"Apply {change} in {self._servers.kubectl.describe_place()}? With no, this only writes its files."
+        answer = confirm(partial(ask, is_secret=False), offer)
+        self._is_unanswered = answer is None
+        return bool(answer)
+
+    def _report_pending(self, text: str) -> None:
+        """An operator who has declined applies the files in another way, such as from Git."""
+        kind = OpenPoint if self._is_unanswered else Note
+        advice = "Set monitoring_rules_kubernetes_apply to true, or to false if you change the cluster yourself."
+        run_state.report(kind(text, Fix(advice if self._is_unanswered else "")))
 
     def _remove(self, objects: Objects) -> bool:
         names = objects.list_obsolete([])
         self._has_written = write_file(self._settings["manifest"], None, 0, check_mode=self._task.check_mode)
         if names and not self._confirm(f"the removal of {', '.join(names)}"):
-            Display().warning(f"These objects are still in the cluster: {', '.join(names)}.")
+            self._report_pending(f"These objects are still in the cluster: {', '.join(names)}.")
             return True
         objects.delete(names)
         return False
@@ -115,7 +127,6 @@ class ActionModule(Action):
             write=self._write,
             confirm=partial(self._confirm, "the configuration of the alerts"),
             say=Display().display,
-            warn=Display().warning,
         )
         outcome = Deployment(self._servers, objects, request).run()
         self._show(outcome)
@@ -149,8 +160,7 @@ class ActionModule(Action):
             "NOT APPLIED. The new rules would cover:" if outcome.is_pending else "Prometheus evaluates rules for:"
         )
         Display().display("\n".join([headline, *(line for text in outcome.lines for line in wrap_line(text, "  - "))]))
-        if outcome.todo:
-            steps = [*outcome.todo, "Run this playbook again, because the rules name only what it has seen working."]
-            note = " (check mode has written no file)" if self._task.check_mode else ""
-            lines = [f"LEFT TO DO{note}", *(f"  {number}. {step}" for number, step in enumerate(steps, 1))]
-            Display().display("\n".join(lines), color="yellow")
+        if outcome.is_pending:
+            state = "Check mode has not written" if self._task.check_mode else "The cluster lacks the objects in"
+            self._report_pending(f"{state} {self._settings['manifest']}.")
+        run_state.report(*outcome.remarks)

@@ -14,6 +14,7 @@ from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, VaultConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.untrusted import load_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.canary import login
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.services.desired_state import CONFIG_DIRECTORY
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import (
     HVAC_IMPORT_ERROR,
@@ -21,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.cli
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import admin_login, run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.inventory_input import open_inventory
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
@@ -40,7 +41,7 @@ class ActionModule(Action):
     TRANSFERS_FILES = False
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> Result:
-        """Run the task. no_log would hide an error, so the result has it as ``problem`` or ``notice``."""
+        """Run the task. no_log would hide an error, so the result has it as ``problem``."""
         super().run(tmp, task_vars)
         if not self._task.no_log:
             return {"failed": True, "msg": "Cannot run this step: its result has secrets. Set no_log: true."}
@@ -77,8 +78,9 @@ class ActionModule(Action):
         except CustodesError as error:
             if not installed:
                 return {"problem": f"{self._hide(error)} The canary needs an unsealed Vault. {_ADVICE}"}
-            notice = f"The canary keeps its login, which was not compared with Vault: {self._hide(error)}"
-            return {"changed": False, "notice": notice, **_describe(installed["role_id"], secret_id)}
+            text = f"The canary keeps its login, which was not compared with Vault: {self._hide(error)}"
+            run_state.report(Note(text), host=self._host)
+            return {"changed": False, **_describe(installed["role_id"], secret_id)}
         return {"changed": granted.changed, **_describe(granted.role_id, granted.secret_id or secret_id)}
 
     def _revoke(self, installed: Mapping[str, Any]) -> Result:
@@ -88,7 +90,9 @@ class ActionModule(Action):
                     login.revoke(client, self._host)
         except CustodesError as error:
             role = f"auth/{login.AUTH_MOUNT}/role/{login.get_role(self._host)}"
-            return {"changed": False, "notice": f"Delete the canary's login {role} yourself: {self._hide(error)}"}
+            text = f"The canary's login is not revoked: {self._hide(error)}"
+            run_state.report(OpenPoint(text, Fix(f"Delete {role} yourself.")), host=self._host)
+            return {"changed": False}
         return {"changed": True}
 
     @contextmanager

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 CONFIG = "/etc/custodes/canary.json"
 
-OK, FAILED = 0, 1
+OK = 0
 
 
 class Canary:
@@ -69,14 +69,18 @@ class Canary:
                 signal.signal(number, run.stop)
             report = run.execute()
         out.write(json.dumps(report, sort_keys=True) + "\n" if options.json else format_report(report))
-        return FAILED if options.run and report["problem"] else OK
+        return canary.read_outcome(report).exit_code if options.run else OK
 
 
 def format_report(report: Mapping[str, Any]) -> str:
     """Format a run's report for a terminal or the journal."""
+    from ..monitoring.canary.job import read_outcome  # noqa: PLC0415 - the other commands do not need it
+    from ..report.terminal import render_remarks  # noqa: PLC0415
+
     if not report:
         return "There is no recorded run yet. Start one: systemctl start custodes-canary.service\n"
     success = "Skipped, because this node is a stopped standby." if report.get("standby") else "Vault serves requests."
     result = f"FAILED: {report['problem']}" if report["problem"] else success
-    lines = [f"{report['name']}, {report['started']}, {sum(report['steps'].values()):.2f} s: {result}"]
-    return "\n".join(map(escape_line, lines + [f"Warning: {warning}" for warning in report["warnings"]])) + "\n"
+    headline = f"{report['name']}, {report['started']}, {sum(report['steps'].values()):.2f} s: {result}"
+    remarks = [line.text for line in render_remarks(read_outcome(report).remarks)]
+    return "\n".join([escape_line(headline), *remarks]) + "\n"

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 CONFIG = "/etc/custodes/watchdog.json"
 
-OK, FAILED = 0, 1
+OK = 0
 
 
 class Watchdog:
@@ -59,16 +59,17 @@ class Watchdog:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
         report = with_earlier_keys(report, REPORTS["watchdog"])
         out.write(json.dumps(report, sort_keys=True) + "\n" if options.json else format_report(report))
-        return FAILED if report.get("problem") and options.run else OK
+        return watchdog.read_outcome(report).exit_code if options.run else OK
 
 
 def format_report(report: Mapping[str, Any]) -> str:
     """Format a run's report for a terminal or the journal."""
+    from ..monitoring.watchdog import read_outcome  # noqa: PLC0415 - the other commands do not need it
+    from ..report.terminal import render_remarks  # noqa: PLC0415
+
     if not report:
         return "There is no recorded run yet. Start one: systemctl start custodes-watchdog.service\n"
     lines = [f"{finding['severity']}: {finding['summary']}" for finding in report["findings"]]
-    lines += [f"Not checked: {message}" for message in report["blind_spots"]]
-    for name, destination in report["delivery"].get("destinations", {}).items():
-        lines += [f"Webhook {name}: {destination['problem']}"] if destination["problem"] else []
     lines += [f"FAILED: {report['problem']}"] if report["problem"] else []
-    return "\n".join(map(escape_line, lines or ["Alerting works: all checked servers are healthy."])) + "\n"
+    lines = [*map(escape_line, lines), *(line.text for line in render_remarks(read_outcome(report).remarks))]
+    return "\n".join(lines or ["Alerting works: all checked servers are healthy."]) + "\n"

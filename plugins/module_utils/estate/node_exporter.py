@@ -11,6 +11,7 @@ from typing import NamedTuple
 from ..base.errors import ServiceError
 from ..base.host import exporter
 from ..proc.procfs import Proc
+from ..report.model import Fix, OpenPoint
 
 PORT = 9100
 
@@ -53,14 +54,13 @@ def check_installation(host: Observation) -> None:
         )
 
 
-def list_warnings(host: Observation, name: str) -> list[str]:
+def list_open_points(host: Observation) -> list[OpenPoint]:
     """Return what the host's own node_exporter lacks."""
-    warnings = []
+    points = []
     if host.is_running and not host.is_port_open:
-        warnings.append(f"node_exporter on {name} does not listen on port {PORT}, where Prometheus scrapes it.")
+        text = f"node_exporter does not listen on port {PORT}, where Prometheus scrapes it."
+        points.append(OpenPoint(text, Fix("Give it that port, or set monitoring_rules_targets.")))
     if host.is_running and not host.reads_text_files:
-        warnings.append(
-            f"node_exporter on {name} reads no textfile directory, so no alert fires for that host's findings and "
-            f"backups. Start it with {_FLAG}."
-        )
-    return warnings
+        text = "node_exporter reads no textfile directory, so no alert fires for the host's findings and backups."
+        points.append(OpenPoint(text, Fix(f"Start it with {_FLAG}.")))
+    return points

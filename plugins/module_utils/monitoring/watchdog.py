@@ -27,6 +27,8 @@ from ..detection.state.scan_state import ScanState
 from ..net import transport
 from ..net.addresses import normalize_address
 from ..notify import delivery, spool
+from ..report.model import Note, OpenPoint
+from ..report.outcome import Outcome
 
 MAX_STEP_SECONDS = 60.0
 """Maximum seconds that one run adds to the duration of a failure. The limit excludes this host's own downtime."""
@@ -270,6 +272,14 @@ def _list_refusals(memory: ScanState, delivery_report: Mapping[str, Any]) -> lis
     if not delivery_report.get("rejected") and not delivery_report.get("dropped") and not memory.list_open_findings():
         return []
     return [problem.summary for problem in spool.problems(memory.delivery)]
+
+
+def read_outcome(report: Mapping[str, Any]) -> Outcome:
+    """Return the outcome of a run. A failed server is a finding of the watchdog, and no failure of its own."""
+    unchecked = [OpenPoint(f"Not checked: {message}") for message in report["blind_spots"]]
+    destinations = report["delivery"].get("destinations", {})
+    retries = [Note(f"Webhook {name}: {one['problem']}") for name, one in destinations.items() if one["problem"]]
+    return Outcome([*unchecked, *retries], report["problem"] or "")
 
 
 def run(

@@ -136,7 +136,7 @@ def _run(module: SecurityDrModule) -> dict[str, Any]:
     login = (options["url_username"] or "", options["url_password"] or "")
     http = Http(options["url"], options["ca_cert"] or "", *login, options["timeout"])
     service = read_service(options["service"], module.run_program)
-    plan = make_plan(Prometheus(http, http.url), options, service.pid, module.warn)
+    plan = make_plan(Prometheus(http, http.url), options, service.pid, module.report)
     return {"changed": False, "plan": base64.b64encode(json.dumps(plan).encode()).decode()}
 
 

@@ -121,7 +121,7 @@ options:
       - If another user can write to the directory of O(dest), the module deletes unused secrets only from a directory
         that belongs to that user, or that has mode 0750 and O(group).
       - For a webhook, the URL that C(url_secret) names is written directly to O(dest), because Alertmanager before 0.26
-        cannot read the URL from a separate file. These versions also show the URL in their API, so the module warns.
+        cannot read the URL from a separate file. These versions also show the URL in their API, which is a risk.
     type: dict
     default: {}
   dest:
@@ -137,7 +137,7 @@ options:
   state:
     description:
       - V(absent) restores the configuration from before the first run, and removes the secrets.
-      - If another user can change the C(.orig) file, the module warns and does not run amtool on that file.
+      - If another user can change the C(.orig) file, the module does not run amtool on that file.
         Alertmanager still checks the configuration when it reloads.
     type: str
     choices: [present, absent]
@@ -234,7 +234,9 @@ def main() -> None:
         },
         vault=False,
     )
-    module.run(lambda: configure(module.params, partial(_run, module), module.warn, module.check_mode))
+    module.run(
+        lambda: configure(module.params, partial(_run, module), module.report, module.consent, module.check_mode)
+    )
 
 
 if __name__ == "__main__":

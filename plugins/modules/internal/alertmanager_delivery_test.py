@@ -18,7 +18,7 @@ description:
   - The module fails unless every tested receiver has one of these two results. It never notifies a receiver that gets
     only the C(Watchdog) alert, because that would reset the dead man's switch.
   - The module uses the test routes that M(custodes.security_dr.alertmanager_config) writes. These routes have no time
-    intervals. The module warns about each receiver that has a route with time intervals.
+    intervals. A note names each receiver that has a route with time intervals.
   - For a receiver without a test route, the module chooses labels that take the existing routes, which needs PyYAML.
     It sends no alert that could inhibit a real alert, or that would join the group of an alert that fires.
   - The module records a passed test as an expired silence that matches no alert. C(assess_monitoring) reads it.
@@ -169,6 +169,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pods.servers import Servers
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 
 
 def main() -> None:
@@ -242,7 +243,9 @@ def _test(module: SecurityDrModule) -> dict[str, Any]:
     if not planned:
         _fail(module, f"Cannot test any receiver of {options['url']}. See the summary.", plan)
     if timed := [item["name"] for item in plan if item["has_time_intervals"] and item["name"] in planned]:
-        module.warn(f"The test bypasses the time intervals of {', '.join(timed)}. Real alerts may be muted now.")
+        module.report(
+            Note(f"The test bypasses the time intervals of {', '.join(timed)}. Real alerts may be muted now.")
+        )
     if module.check_mode:
         return {"changed": True, **_report(plan)}
     if not options["confirm"]:

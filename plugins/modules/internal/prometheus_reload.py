@@ -77,7 +77,7 @@ options:
     default: prometheus
   jobs:
     description:
-      - Jobs whose targets should be scraped at least every 10 seconds. The module warns about a longer interval,
+      - Jobs whose targets should be scraped at least every 10 seconds. The module notes a longer interval,
         because alerts for these jobs may then take more than two minutes to fire.
     type: list
     elements: str
@@ -92,8 +92,8 @@ options:
   components:
     description:
       - Components of the role C(monitoring_rules) to check after the reload, such as V(prometheus) and V(vault). The
-        module warns if Prometheus lacks the targets or the series that their rules read. This check never fails.
-      - The module waits up to 20 seconds for the first scrapes. Check mode skips the check if a reload is needed.
+        module reports if Prometheus lacks the targets or the series that their rules read.
+      - The module waits up to 75 seconds for the first scrapes. Check mode skips the check if a reload is needed.
     type: list
     elements: str
     default: []
@@ -155,6 +155,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.pr
     get_latest_mtime,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.rule_files import read_rules
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 
 SPEC = {
     "url": {"type": "str", "default": "http://127.0.0.1:9090"},
@@ -220,16 +221,16 @@ def reload_if_needed(module: SecurityDrModule) -> dict[str, object]:
             "signal": lambda: send_reload_signal(server.get_flags()),
         }
         attempt.trigger_and_wait(triggers[options["method"]], time.time, time.sleep, options["timeout"])
-        for warning in attempt.list_warnings():
-            module.warn(warning)
+        module.report(*attempt.list_notes())
     if options["components"] and not (needed and module.check_mode):
-        for warning in describe_gaps(server, options["components"], options["job_names"]):
-            module.warn(warning)
+        module.report(*describe_gaps(server, options["components"], options["job_names"]))
     slow = {job: seconds for job, seconds in server.find_slow_scrapes(SLOW_SECONDS).items() if job in options["jobs"]}
     for job, interval in slow.items():
-        module.warn(
-            f"Targets of the job {job} are scraped every {interval:g} s: "
-            "their alerts may take more than 2 minutes to fire."
+        module.report(
+            Note(
+                f"Targets of the job {job} are scraped every {interval:g} s: "
+                "their alerts may take more than 2 minutes to fire."
+            )
         )
     alerts = {path: [rule.name for rule in rules if rule.is_alert] for path, rules in expected.items()}
     return {"changed": needed, "alerts": alerts, "slow_scrapes": slow}

@@ -84,3 +84,7 @@
     reload: false
   diff: false
   when: ansible_check_mode and __alertmanager_routes_installed is changed
+
+- name: Fail if a point is open
+  custodes.security_dr._report:
+    end: role

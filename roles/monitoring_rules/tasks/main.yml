@@ -36,3 +36,7 @@
       added to rule_files: "{{ __monitoring_rules_plan.entries }}"
       reload: "{{ monitoring_rules_reload }}"
   when: __monitoring_rules_present
+
+- name: Fail if a point is open
+  custodes.security_dr._report:
+    end: role

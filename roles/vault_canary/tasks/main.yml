@@ -25,11 +25,6 @@
     msg: "Cannot create the login of the canary, which was not installed. {{ __vault_canary_login.problem }}"
   when: __vault_canary_login.problem is defined
 
-- name: Report a login that was left alone
-  ansible.builtin.debug:
-    msg: "{{ __vault_canary_login.notice }}"
-  when: __vault_canary_login.notice is defined
-
 # All agent commands share one executable, and therefore one virtual environment.
 - name: Install the Python packages of the agent
   ansible.builtin.include_role:
@@ -57,3 +52,7 @@
     verify: "{{ vault_canary_verify }}"
     state: "{{ vault_canary_state }}"
     purge: true
+
+- name: Fail if a point is open
+  custodes.security_dr._report:
+    end: role

@@ -20,3 +20,7 @@
     state: "{{ watchdog_state }}"
     purge: "{{ watchdog_purge }}"
   register: __watchdog_result
+
+- name: Fail if a point is open
+  custodes.security_dr._report:
+    end: role

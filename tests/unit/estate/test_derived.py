@@ -155,8 +155,8 @@ def test_an_exporter_that_cannot_serve_is_named():
         node_exporter.check_installation(blank._replace(is_port_open=True))
     with pytest.raises(ServiceError, match="only the package for apt"):
         node_exporter.check_installation(blank._replace(has_apt=False))
-    (warning,) = node_exporter.list_warnings(blank._replace(is_running=True, is_port_open=True), "h")
-    assert "on h reads no textfile directory" in warning
+    (point,) = node_exporter.list_open_points(blank._replace(is_running=True, is_port_open=True))
+    assert "reads no textfile directory" in point.text
 
 
 def test_the_example_has_ten_commands_and_25_variables_and_no_address_twice():

@@ -219,7 +219,7 @@ def test_invalid_options_are_refused(changed: dict[str, Any], message: str) -> N
 
 
 @pytest.mark.parametrize(
-    ("changed", "warns"),
+    ("changed", "is_announced"),
     [
         ({}, False),
         (with_receiver(type="opsgenie", key_secret="pd"), True),
@@ -229,9 +229,9 @@ def test_invalid_options_are_refused(changed: dict[str, Any], message: str) -> N
         ({"config": {"receivers": [{"name": "x", "opsgenie_configs": [{}]}]}}, True),
     ],
 )
-def test_the_end_of_opsgenie_is_announced(changed, warns):
-    warning = describe_opsgenie_use(build(**changed)) or ""
-    assert [text in warning for text in (": x.", "2027-04-05", "jsm")] == [warns] * 3
+def test_the_end_of_opsgenie_is_announced(changed, is_announced):
+    note = str(describe_opsgenie_use(build(**changed)))
+    assert [text in note for text in (": x.", "2027-04-05", "jsm")] == [is_announced] * 3
 
 
 def test_an_own_opsgenie_description_is_kept():

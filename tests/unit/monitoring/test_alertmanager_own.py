@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The refusals and warnings for the operator's own Alertmanager configuration. amtool is simulated."""
+"""The refusals, risks and notes for the operator's own Alertmanager configuration. amtool is simulated."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.al
     AlertmanagerServer,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.alertmanager.setup import configure
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
 
 Install = Callable[..., tuple[dict[str, Any], str]]
 KINDS = {"page": "webhook", "hook": "webhook", "beat": "heartbeat", "spare": "heartbeat"}
@@ -25,10 +26,10 @@ KINDS = {"page": "webhook", "hook": "webhook", "beat": "heartbeat", "spare": "he
 
 @pytest.fixture
 def install(tmp_path: Path) -> Install:
-    """Return a function that takes `config` as YAML, and returns the written configuration and the warnings."""
+    """Return a function that takes `config` as YAML, and returns the written configuration and the remarks."""
 
-    def run(config: str = "{}", minor: int = 35, **changed: Any) -> tuple[dict[str, Any], str]:
-        dest, warnings = tmp_path / "alertmanager.yml", list[str]()
+    def run(config: str = "{}", minor: int = 35, accepted: str = "", **changed: Any) -> tuple[dict[str, Any], str]:
+        dest, remarks = tmp_path / "alertmanager.yml", list[object]()
         options = {
             "receivers": {name: {"type": kind, "url": "https://a"} for name, kind in KINDS.items()},
             "critical": ["page"],
@@ -43,8 +44,9 @@ def install(tmp_path: Path) -> Install:
             "amtool": "amtool",
             "reload": False,
         }
-        configure({**options, **changed}, lambda _command: (0, f"version 0.{minor}.0"), warnings.append, False)
-        return yaml.safe_load(dest.read_text()), " ".join(warnings)
+        consent = Consent(read={"custodes_accept_risks": accepted}.get)
+        configure({**options, **changed}, lambda _command: (0, f"version 0.{minor}.0"), remarks.append, consent, False)
+        return yaml.safe_load(dest.read_text()), " ".join(map(str, remarks))
 
     return run
 
@@ -66,11 +68,25 @@ def receiver(kind: str, options: str) -> str:
         ("slack", "api_url: {secret: s}, http_config: {basic_auth: {password: {secret: s}}}", 25, ""),
     ],
 )
-def test_warns_if_alertmanager_shows_a_secret(
-    install: Install, kind: str, options: str, minor: int, place: str
+def test_a_secret_that_alertmanager_shows_is_a_risk_of_a_change(
+    install: Install, tmp_path: Path, kind: str, options: str, minor: int, place: str
 ) -> None:
-    warnings = install(receiver(kind, options), minor)[1]
-    assert place in warnings if place else not warnings
+    config = receiver(kind, options)
+    if place:
+        with pytest.raises(RiskError, match=place) as refusal:
+            install(config, minor)
+        assert not list(tmp_path.iterdir())
+        install(config, minor, accepted=refusal.value.risks[0].name)
+    notes = install(config, minor)[1]
+    assert place in notes if place else not notes
+
+
+def test_the_operators_own_file_is_replaced_only_with_consent(install: Install, tmp_path: Path) -> None:
+    (tmp_path / "alertmanager.yml").write_text("route: {receiver: theirs}")
+    with pytest.raises(RiskError, match="-e alertmanager_routes_replace=true"):
+        install(replace=False)
+    assert "theirs" in (tmp_path / "alertmanager.yml").read_text()
+    assert "keeps a copy" in install(replace=True)[1]
 
 
 @pytest.mark.parametrize(
@@ -172,6 +188,6 @@ def test_real_numbers_and_booleans_are_accepted(install: Install) -> None:
         ("target_match_re: {severity: warning|info}", ""),
     ],
 )
-def test_warns_if_it_narrows_an_inhibit_rule(install: Install, rule: str, added: str) -> None:
-    warnings = install(f"inhibit_rules: [{{{rule}}}]")[1]
-    assert f"adds {added} to" in warnings if added else not warnings
+def test_notes_if_it_narrows_an_inhibit_rule(install: Install, rule: str, added: str) -> None:
+    notes = install(f"inhibit_rules: [{{{rule}}}]")[1]
+    assert f"adds {added} to" in notes if added else not notes

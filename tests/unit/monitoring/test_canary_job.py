@@ -129,9 +129,10 @@ def test_abandons_a_request_that_hangs_and_revokes_its_late_lease(
 
 def test_reports_a_lease_that_remains(vault: Vault) -> None:
     vault.fail(REVOKE, VaultPermissionError("denied"))
-    (warning,) = vault.run()["warnings"]
-    assert "lease" in warning
-    assert "denied" in warning
+    (point,) = vault.run()["remarks"]
+    assert point["kind"] == "open_point"
+    assert "lease" in point["text"]
+    assert "denied" in point["text"]
 
 
 def test_refuses_a_second_cluster_by_name(vault: Vault, tmp_path: Path) -> None:

@@ -131,9 +131,9 @@ def test_invalid_overrides_are_refused(name: str, override: Any, message: str) -
 
 def test_only_an_override_that_breaks_the_objective_is_reported() -> None:
     overrides = {"VaultDown": {"for": "80s"}, "VaultSealed": {"for": "81s"}, "VaultSnapshotStale": {"for": "1h"}}
-    (warning,) = describe_late_alerts(SOURCE, customize(overrides=overrides))
+    (note,) = describe_late_alerts(SOURCE, customize(overrides=overrides))
     for value in ("VaultSealed", "125 s", "55 s", "120 s"):
-        assert value in warning
+        assert value in note.text
 
 
 def test_expected_targets_come_from_the_operator_or_from_static_jobs() -> None:

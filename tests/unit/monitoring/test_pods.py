@@ -43,6 +43,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.po
     Workload,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.prometheus.api import Target
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
 
 OWN_JOB = "m/custodes.v.vault"
 LISTENER = 'listener "tcp" {\n  address = "[::]:8200" # the API\n}\n'
@@ -111,12 +112,16 @@ def test_a_vault_without_telemetry_is_not_scraped():
     assert not watch.list_to_scrape(make_monitor("other", []))
 
 
+def describe_open_points(remarks):
+    return Outcome(list(remarks)).explain()
+
+
 def test_a_lost_kube_state_metrics_is_left_to_do():
     watch, monitor = Watch([Found(make_vault(has_state=True))], Record("stack"), []), make_monitor(OWN_JOB, [])
     monitor.api.query.return_value = []
     watch.observe(monitor)
     assert "NOT WATCHED" in describe(watch)
-    assert "kube-state-metrics" in " ".join(watch.iter_todo(monitor, []))
+    assert "kube-state-metrics" in describe_open_points(watch.iter_remarks(monitor, []))
 
 
 @pytest.mark.parametrize("found", [[], [Found(make_vault(), ready=3)]], ids=["deleted", "refused"])
@@ -126,7 +131,7 @@ def test_a_recorded_job_that_fails_now_is_left_to_do(found):
     watch.observe(monitor)
     assert "the job theirs" not in describe(watch, ["theirs"])
     assert ("watched" in describe(watch, ["theirs"])) == bool(found)
-    assert "v/vault" in " ".join(watch.iter_todo(monitor, []))
+    assert "v/vault" in describe_open_points(watch.iter_remarks(monitor, []))
 
 
 @pytest.mark.parametrize(("namespace", "lone"), [("v", "pager"), ("shop", "")])
@@ -137,7 +142,9 @@ def test_a_receiver_that_would_have_to_report_its_own_failure_is_named(namespace
 
 def test_a_failed_scrape_is_left_to_do_with_its_error():
     watch = Watch([Found(make_vault(), 3)], Record("stack"), [])
-    assert "x509: unknown" in " ".join(watch.iter_todo(make_monitor(OWN_JOB, ["x509: unknown"]), watch.workloads))
+    assert "x509: unknown" in describe_open_points(
+        watch.iter_remarks(make_monitor(OWN_JOB, ["x509: unknown"]), watch.workloads)
+    )
 
 
 @pytest.mark.parametrize("text", ["{", "{}", '{"format": 2}'])
@@ -275,15 +282,15 @@ def plan_values(routing, health=Health.PROVEN, alerts=()):
 
 @pytest.mark.parametrize("health", [Health.UNTRIED, Health.DOUBTFUL, Health.REFUSING])
 def test_a_route_alone_does_not_close_the_step_of_the_heartbeat(health):
-    [step] = plan_values(ROUTING, health).todo
-    assert "3 failed" in step
+    [step] = plan_values(ROUTING, health).remarks
+    assert "3 failed" in step.text
 
 
 def test_the_step_for_unrouted_alerts_has_the_setting():
     routing = ROUTING.replace("receiver: chat", 'receiver: "null"').replace("critical", "page")
     alert = {"alert": "VaultDown", "labels": {"severity": "critical", "component": "vault"}}
-    [step] = plan_values(routing, alerts=[alert]).todo
-    assert "monitoring_rules_labels" in step
+    [step] = plan_values(routing, alerts=[alert]).remarks
+    assert "monitoring_rules_labels" in step.text
 
 
 def test_later_values_do_not_undo_the_earlier_ones():
@@ -293,4 +300,4 @@ def test_later_values_do_not_undo_the_earlier_ones():
 @pytest.mark.parametrize(("timing", "steps"), [("", 1), ("repeat_interval: 1m, group_interval: 30s,", 0)])
 def test_a_heartbeat_that_inherits_hours_is_left_to_do(timing, steps):
     routing = ROUTING.replace('{receiver: "null",', f"{{receiver: shop/team/hook, {timing}", 1)
-    assert len(plan_values(routing).todo) == steps
+    assert len(plan_values(routing).remarks) == steps

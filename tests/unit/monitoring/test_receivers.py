@@ -31,6 +31,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.monitoring.as
     find_route_fix,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Level
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
 from lab.reports import as_words
 
 NAMES = ("notifications", "notifications_failed", "notification_requests", "notification_requests_failed")
@@ -214,8 +215,8 @@ def test_a_page_shows_its_targets_and_its_receiver(is_proven):
     assert all(part in text for part in ("5 targets", "7 accepted", "grafana_down, scanner_stops"))
     assert (built.headline.level is Level.GOOD) == is_proven
     assert ("unproven" in built.rows[0].aside) == ("alert_delivery_receivers=pager" in text) != is_proven
-    assert built.find_failure("unknown")
-    assert not built.find_failure("nobody")
+    assert judge(built, "unknown").failure
+    assert not judge(built, "nobody").failure
 
 
 def test_an_assessment_that_found_nothing_is_not_good():

@@ -252,6 +252,7 @@ def test_unreadable_ca_file_is_reported_as_a_blind_spot(world: World, monkeypatc
     monkeypatch.setattr(world, "fetch", fetch)
     report = world.run_watchdog()
     assert len(report["blind_spots"]) == 2
+    assert watchdog.read_outcome(report).exit_code == 1
     assert {event["rule"] for event in world.received} == {"scan.blind_spot"}
 
 

@@ -19,6 +19,8 @@ from ...base.errors import AlertingError
 from ...base.hiding.redaction import looks_like_token
 from ...base.hiding.secret_values import clean_secret
 from ...base.playbooks.module_options import list_unknown
+from ...report.model import Fix, Note
+from ...report.risks import Risk
 from ..alerts.earlier_names import match_both_names
 from ..alerts.origin import COLLECTION_ALERTS
 from .api import API, OPSGENIE_ENDS
@@ -263,8 +265,8 @@ def _build_replica_route(timing: Mapping[str, Any], *matchers: str) -> dict[str,
     return {**timing, "matchers": [*matchers, 'prometheus_replica!=""'], "group_by": list(GROUP_REPLICAS_BY)}
 
 
-def describe_opsgenie_use(config: Mapping[str, Any]) -> Optional[str]:
-    """Return a warning if a receiver in the built configuration sends alerts or heartbeats to Opsgenie."""
+def describe_opsgenie_use(config: Mapping[str, Any]) -> Optional[Note]:
+    """Return a note if a receiver in the built configuration sends alerts or heartbeats to Opsgenie."""
     default = config.get("global", {}).get("opsgenie_api_url") or API["opsgenie"]
     names = [
         receiver["name"]
@@ -275,7 +277,7 @@ def describe_opsgenie_use(config: Mapping[str, Any]) -> Optional[str]:
         if isinstance(section, Mapping)
         and re.match(r"https?://[\w.]+\.opsgenie\.com([:/]|$)", str(section.get(option) or fallback))
     ]
-    return f"These receivers use Opsgenie: {', '.join(dict.fromkeys(names))}. {OPSGENIE_ENDS}" if names else None
+    return Note(f"These receivers use Opsgenie: {', '.join(dict.fromkeys(names))}. {OPSGENIE_ENDS}") if names else None
 
 
 def read_minor_version(read_version: Callable[[], str]) -> Optional[int]:
@@ -289,8 +291,8 @@ def read_minor_version(read_version: Callable[[], str]) -> Optional[int]:
 
 def describe_exposed_urls(
     receivers: Mapping[str, Any], read_version: Callable[[], str], own_receivers: Sequence[Mapping[str, Any]] = ()
-) -> Optional[str]:
-    """Return a warning if Alertmanager publishes a secret URL. `read_version` returns what amtool --version prints."""
+) -> Optional[Risk]:
+    """Return a risk if Alertmanager publishes a secret URL. `read_version` returns what amtool --version prints."""
     names = [name for name, item in receivers.items() if item["type"] != "slack" and "url_secret" in item]
     names += [
         item["name"]
@@ -301,9 +303,10 @@ def describe_exposed_urls(
     if minor is None or minor >= 28:
         return None
     api = "to anyone who can reach its API, and " if minor < 26 else ""
-    return (
-        f"Alertmanager 0.{minor} shows the url_secret of these receivers {api}in its log: "
-        f"{', '.join(names)}. Upgrade to Alertmanager 0.28 or newer, or use url with token_secret."
+    return Risk(
+        "exposed_receiver_url",
+        f"Alertmanager 0.{minor} shows the url_secret of these receivers {api}in its log: {', '.join(names)}.",
+        Fix("Upgrade to Alertmanager 0.28 or newer, or use url with token_secret."),
     )
 
 

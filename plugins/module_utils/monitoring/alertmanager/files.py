@@ -30,6 +30,7 @@ from ...base.disk.service_paths import is_exposed
 from ...base.errors import AlertingError, FileError
 from ...base.hiding.redaction import hide_url
 from ...base.untrusted import load_json
+from ...report.model import Note
 from ..prometheus.api import Http
 
 SIGNATURE = b"# Written by custodes.security_dr.alertmanager_config,"
@@ -267,8 +268,8 @@ class ConfigFiles:
         except OSError as error:
             raise FileError(f"Cannot delete {path}: {explain(error)}.") from error
 
-    def check(self, changes: Sequence[Change]) -> Optional[str]:
-        """Run amtool on the configuration, in a file that no other user can change. Return a warning, if any."""
+    def check(self, changes: Sequence[Change]) -> Optional[Note]:
+        """Run amtool on the configuration, in a file that no other user can change. Return a note, if any."""
         after = next((change.after for change in changes if change.path == self.dest), None)
         if after is None and any(change.after and change.path.endswith(".tmpl") for change in changes):
             after = read(self.dest, MAX_FILE_BYTES)
@@ -298,11 +299,11 @@ class ConfigFiles:
                 put(copies[-1], replace(change.after, mode=0o600))
         return serialize_config({**config, "templates": copies})
 
-    def _check_original(self, original: Content) -> Optional[str]:
+    def _check_original(self, original: Content) -> Optional[Note]:
         # amtool opens every template that the file names, and quotes the content in its errors. A user who can change
         # the file could therefore expose any other file, even if amtool checked a private copy.
         if original.uid not in (0, os.geteuid()) or original.mode & 0o022 or is_exposed(self._original):
-            return (
+            return Note(
                 f"amtool did not check {self._original}, because another user can change that file. Alertmanager "
                 "checks the restored configuration when it reloads."
             )

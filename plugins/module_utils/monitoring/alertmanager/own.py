@@ -17,6 +17,8 @@ from typing import Any, Optional
 from urllib.parse import quote
 
 from ...base.errors import AlertingError
+from ...report.model import Fix, Note
+from ...report.risks import Risk
 from ..alerts.origin import COLLECTION_ALERTS, OTHER_ALERTS
 from .files import PUBLIC_OPTION, PUBLIC_SECTIONS
 
@@ -85,18 +87,22 @@ def check_own_values(config: Mapping[str, Any]) -> None:
             )
 
 
-def describe_exposed_secrets(config: Mapping[str, Any], minor: Optional[int]) -> Iterator[str]:
-    """Yield a warning for each way in which Alertmanager 0.`minor` shows secrets. See also describe_exposed_urls."""
+def describe_exposed_secrets(config: Mapping[str, Any], minor: Optional[int]) -> Iterator[Risk]:
+    """Yield a risk for each way in which Alertmanager 0.`minor` shows secrets. See also describe_exposed_urls."""
     if paths := {path for path in _list_inline_secrets(config) if not re.search(f"({_MASKED_OPTION})$", path)}:
-        yield (
+        yield Risk(
+            "exposed_receiver_option",
             f"Alertmanager does not treat these options as secrets: {', '.join(sorted(paths))}. Anyone who can reach "
-            "its API may be able to read them. Use the option that ends in _file, if there is one."
+            "its API may be able to read them.",
+            Fix("Use the option that ends in _file, if there is one."),
         )
     names = [item["name"] for item in config.get("receivers") or [] if "telegram" in list_integrations(item)]
     if names and minor is not None and minor < 35:
-        yield (
+        yield Risk(
+            "exposed_telegram_token",
             f"Alertmanager 0.{minor} shows the Telegram bot token of these receivers in its log when a connection "
-            f"fails: {', '.join(names)}. Upgrade to Alertmanager 0.35 or newer, or restrict access to the log."
+            f"fails: {', '.join(names)}.",
+            Fix("Upgrade to Alertmanager 0.35 or newer, or restrict access to the log."),
         )
 
 
@@ -243,16 +249,16 @@ def split_inhibit_rule(rule: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
             yield from (_add_matchers(narrowed, "source_matchers", sources) for sources in OTHER_ALERTS)
 
 
-def describe_narrowed_rules(config: Mapping[str, Any]) -> Iterator[str]:
-    """Yield a warning for each inhibit rule that inhibits fewer real alerts than the operator has written."""
+def describe_narrowed_rules(config: Mapping[str, Any]) -> Iterator[Note]:
+    """Yield a note for each inhibit rule that inhibits fewer real alerts than the operator has written."""
     if is_imported(config):
         return
     for number, rule in enumerate(config.get("inhibit_rules") or [], 1):
         if added := _list_restrictions(rule):
             advice = ' To inhibit critical alerts too, add severity=~"critical|warning".'
-            yield (
+            yield Note(
                 f"The module adds {' and '.join(added)} to the target_matchers of inhibit rule {number} in 'config'. "
-                f"To remove this warning, add the same yourself.{advice if 'critical' in added[0] else ''}"
+                f"To remove this note, add the same yourself.{advice if 'critical' in added[0] else ''}"
             )
 
 

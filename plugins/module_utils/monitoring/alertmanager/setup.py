@@ -9,11 +9,13 @@ import hashlib
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from ...base.disk.install import build_diff
 from ...base.disk.owned_files import Change
 from ...base.errors import AlertingError
+from ...report.model import Fix, Note, Remark
+from ...report.risks import Consent, Risk, Setting
 from .config import (
     Secrets,
     build_alertmanager_config,
@@ -28,19 +30,34 @@ Run = Callable[[Sequence[str]], tuple[int, str]]
 """Runs a command, and returns its exit code and output. Raises AlertingError if the program does not exist."""
 
 
-def configure(options: Mapping[str, Any], run: Run, warn: Callable[[str], None], check_mode: bool) -> dict[str, Any]:
-    """Return the module's result. Raises AlertingError and FileError."""
+class _Plan(NamedTuple):
+    """The changes to the files, and the harm that they can do."""
+
+    changes: list[Change]
+    risks: Sequence[Risk] = ()
+
+
+def configure(
+    options: Mapping[str, Any], run: Run, report: Callable[[Remark], None], consent: Consent, check_mode: bool
+) -> dict[str, Any]:
+    """Return the module's result. Raises AlertingError, FileError and RiskError."""
     if options["state"] == "absent" and not Path(options["dest"]).parent.is_dir():
         return {"changed": False, "changed_files": [], "reloaded": False, "diff": []}
     server = AlertmanagerServer(options["url"], options["ca_cert"]) if options["reload"] else None
     files = ConfigFiles(
         options["dest"], options["group"], lambda path: run([options["amtool"], "check-config", path]), server
     )
-    changes = _plan_install(options, files, run, warn) if options["state"] == "present" else files.plan_removal()
-    if warning := files.check(changes):
-        warn(warning)
+    is_present = options["state"] == "present"
+    changes, risks = _plan_install(options, files, run, report) if is_present else _Plan(files.plan_removal())
+    if note := files.check(changes):
+        report(note)
+    if changes:
+        consent.require(*risks)
+    else:
+        for risk in risks:
+            report(Note(risk.text, risk.fix))
     # An interrupted run may have written the files without reloading Alertmanager.
-    stale = (bool(changes) or options["state"] == "present") and files.needs_reload(changes)
+    stale = (bool(changes) or is_present) and files.needs_reload(changes)
     changed = bool(changes) or stale
     if changed and not check_mode:
         files.apply(changes)
@@ -52,9 +69,7 @@ def configure(options: Mapping[str, Any], run: Run, warn: Callable[[str], None],
     }
 
 
-def _plan_install(
-    options: Mapping[str, Any], files: ConfigFiles, run: Run, warn: Callable[[str], None]
-) -> list[Change]:
+def _plan_install(options: Mapping[str, Any], files: ConfigFiles, run: Run, report: Callable[[Remark], None]) -> _Plan:
     secrets = Secrets(options["secrets"], files.secrets_directory)
     config = build_alertmanager_config(options, secrets)
     check_own_values(options["config"])
@@ -63,27 +78,35 @@ def _plan_install(
     minor = read_minor_version(read_version) if own_receivers else None
     if minor:
         check_receiver_types(own_receivers, minor)
-    for text in (*describe_exposed_secrets(options["config"], minor), *describe_narrowed_rules(options["config"])):
-        warn(text)
-    if warning := describe_exposed_urls(options["receivers"], read_version, own_receivers):
-        warn(warning)
-    if warning := describe_opsgenie_use(config):
-        warn(warning)
+    risks = list(describe_exposed_secrets(options["config"], minor))
+    if risk := describe_exposed_urls(options["receivers"], read_version, own_receivers):
+        risks.append(risk)
+    for note in filter(None, [*describe_narrowed_rules(options["config"]), describe_opsgenie_use(config)]):
+        report(note)
     for name, text in options["templates"].items():
         if not isinstance(text, str):
             raise AlertingError(f"The template {name} is not a string. Mark a template in a variable with !unsafe.")
     dest, foreign = options["dest"], files.find_foreign_config()
     if foreign and not _is_packaged(dest, foreign, run):
         if not options["replace"] and not options["config"].get("route"):
-            raise AlertingError(
-                f"Cannot write {dest}: this module did not write the existing file, and its routes and receivers "
-                "would stop working. Nothing was changed. To keep them, put the content of the file into 'config' "
-                "(alertmanager_routes_config). To discard them, set 'replace' (alertmanager_routes_replace) to true."
-            )
+            risks.append(_describe_replacement(dest))
         backup = files.find_backup_path(foreign)
-        warn(f"The module replaces {dest}, and keeps a copy as {backup}. Only the settings in 'config' stay active.")
+        report(
+            Note(
+                f"The module replaces {dest}, and keeps a copy as {backup}. Only the settings in 'config' stay active."
+            )
+        )
     contents = {name: secrets.value(name, "This") for name in sorted(secrets.used)}
-    return files.plan_install(serialize_config(config), {**contents, **options["templates"]})
+    return _Plan(files.plan_install(serialize_config(config), {**contents, **options["templates"]}), risks)
+
+
+def _describe_replacement(dest: str) -> Risk:
+    return Risk(
+        "replace_alertmanager_config",
+        f"This module did not write the existing file {dest}, and its routes and receivers would stop working.",
+        Fix("To keep them, put the content of the file into 'config' (alertmanager_routes_config)."),
+        Setting("alertmanager_routes_replace", "true"),
+    )
 
 
 def _is_packaged(path: str, data: bytes, run: Run) -> bool:

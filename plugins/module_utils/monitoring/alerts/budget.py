@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ...report.model import Note
 from ..prometheus.api import parse_duration
 from .declarations import find_declaration
 
@@ -31,12 +32,12 @@ def worst_case_seconds(rule: Mapping[str, Any]) -> int:
     return SCRAPE_INTERVAL + SCRAPE_TIMEOUT + detection + EVALUATION_INTERVAL + pending + GROUP_WAIT
 
 
-def describe_late_alerts(standard: Mapping[str, Any], customized: Mapping[str, Any]) -> Iterator[str]:
-    """Yield a warning for each alert that meets OBJECTIVE in the first rule file, but not in the second."""
+def describe_late_alerts(standard: Mapping[str, Any], customized: Mapping[str, Any]) -> Iterator[Note]:
+    """Yield a note for each alert that meets OBJECTIVE in the first rule file, but not in the second."""
     before, after = _index_worst_cases(standard), _index_worst_cases(customized)
     for name, seconds in after.items():
         if before[name] <= OBJECTIVE < seconds:
-            yield (
+            yield Note(
                 f"With your overrides, {name} can take {seconds} s to reach a receiver, instead of {before[name]} s. "
                 f"The objective is {OBJECTIVE} s."
             )

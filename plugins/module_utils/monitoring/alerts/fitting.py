@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ...base.errors import AlertingError
+from ...report.model import Note, Remark
 from ..alertmanager.routing import list_ordinary_receivers, parse_config, route_alert
 from .declarations import Rule, RuleFile, map_rules
 from .rendering import Plan
@@ -16,7 +17,7 @@ from .trial import describe_rule
 
 
 def omit_unfit_alerts(
-    rules: RuleFile, plan: Plan, overrides: Mapping[str, Any], warn: Callable[[str], None]
+    rules: RuleFile, plan: Plan, overrides: Mapping[str, Any], report: Callable[[Remark], None]
 ) -> dict[str, Any]:
     """Return the rules without the new alerts that would notify without a failure, unless an override enables them."""
 
@@ -32,9 +33,11 @@ def omit_unfit_alerts(
             reason = plan["unfit"].get(title)
         if not reason:
             return rule
-        warn(
-            f"The role does not install {title}, because {reason}. Change that and run the role again, or decide "
-            f"with monitoring_rules_overrides: {{{name}: {{enabled: true}}}}, or false."
+        report(
+            Note(
+                f"The role does not install {title}, because {reason}. Change that and run the role again, or decide "
+                f"with monitoring_rules_overrides: {{{name}: {{enabled: true}}}}, or false."
+            )
         )
         return None
 

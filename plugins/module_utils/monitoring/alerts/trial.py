@@ -16,6 +16,7 @@ from typing import Any
 
 from ...base.errors import AlertingError
 from ...base.renamed import ALERTS
+from ...report.model import Note, OpenPoint, Remark
 from ..prometheus.api import Prometheus
 from ..prometheus.coverage import join_names
 from ..prometheus.inlining import inline_records
@@ -62,8 +63,10 @@ class Trial:
         self._installed = installed
         self._expected_targets = expected_targets
 
-    def find_unfit_alerts(self, plan: Plan, components: Collection[str], warn: Callable[[str], None]) -> dict[str, str]:
-        """Return the reason for each new rule to omit, and warn about each other one that would or cannot fire."""
+    def find_unfit_alerts(
+        self, plan: Plan, components: Collection[str], report: Callable[[Remark], None]
+    ) -> dict[str, str]:
+        """Return the reason for each new rule to omit, and report each other one that would or cannot fire."""
         unfit = {}
         for component, rule in self._iter_alerts():
             if component not in (DEFAULT_COMPONENT, *components) or not self._is_new(rule):
@@ -77,17 +80,21 @@ class Trial:
             except AlertingError as error:
                 # This ends the run if the server fails every query.
                 self._server.query("vector(1)")
-                warn(f"Cannot evaluate the new alert {title}, so it may fire or fail once it is installed: {error}")
+                report(OpenPoint(f"Cannot evaluate the new alert {title}, so it may fire or fail: {error}"))
                 continue
             if misfits:
                 unfit[title] = _explain(rule, misfits)
             elif firing:
-                warn(
-                    f"The new alert {title} matches {join_names(firing)} now. If that lasts, it fires once it is "
-                    "installed. Follow its runbook, or silence it."
+                report(
+                    Note(
+                        f"The new alert {title} matches {join_names(firing)} now. If that lasts, it fires once it is "
+                        "installed. Follow its runbook, or silence it."
+                    )
                 )
             if unwatched:
-                warn(f"The alert {title} cannot fire for {join_names(unwatched)} yet. It needs {rule['needs']}.")
+                report(
+                    Note(f"The alert {title} cannot fire for {join_names(unwatched)} yet. It needs {rule['needs']}.")
+                )
         return unfit
 
     def find_obstacle(self, before: Plan, after: Plan) -> str:

@@ -31,7 +31,6 @@ Record = Mapping[str, Any]
 
 def build_report(
     assessment: Record,
-    warnings: Sequence[str] = (),
     inventory: Sequence[str] = (),
     access: Optional[Mapping[str, str]] = None,
 ) -> Report:
@@ -65,7 +64,7 @@ def build_report(
         headline=headline,
         summary=summary,
         scope=[_describe_scope(assessment)],
-        attention=[Notice(text) for text in (*warnings, *assessment["notes"])],
+        attention=[Notice(text) for text in assessment["notes"]],
         sections=[
             Section("Failures", SCALE.sort(rows), _describe_missing(missing)),
             Section("Receivers", (), _describe_receivers(found)),

@@ -166,7 +166,7 @@ def _explain_silence(failure: Failure, *, is_watched: bool, has_our_rules: bool)
     elif failure.rule:
         return failure.unseen or Outcome(NOBODY, NO_RULE, f"Add an alert for: {failure.rule}")
     else:
-        fix = "Run deploy_monitoring again. If it warns that it does not install an alert, follow that warning."
+        fix = "Run deploy_monitoring again. If a note says that it does not install an alert, follow that note."
     interval = max((effect.target.interval for effect in failure.effects), default=0)
     if interval > 30:
         fix += f" Scrape every 10 s: at {interval:g} s, a rate over one minute has no result."

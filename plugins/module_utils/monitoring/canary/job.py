@@ -30,6 +30,8 @@ from ...base.times import format_now
 from ...base.untrusted import DataError
 from ...net.deadline import run_within
 from ...notify import heartbeat
+from ...report.model import Note, OpenPoint, load_remark
+from ...report.outcome import REMARKS, Outcome
 from ...vault_api.client import VaultClient
 from ...vault_api.sites import record as sites
 from .audit import check_delivery
@@ -50,6 +52,12 @@ def read_last_report(settings: Settings) -> dict[str, Any]:
     with suppress(FileNotFoundError, FileError):
         return read_own_json(os.path.join(settings.state_directory, "state.json"))
     return {}
+
+
+def read_outcome(report: Mapping[str, Any]) -> Outcome:
+    """Return the outcome of a run. A report of release 1.5 or earlier has only the texts, as ``warnings``."""
+    remarks = map(load_remark, report[REMARKS]) if REMARKS in report else map(Note, report["warnings"])
+    return Outcome(list(remarks), report["problem"] or "")
 
 
 def check_single_cluster(settings: Settings) -> None:
@@ -129,7 +137,6 @@ class Run:
             "steps": {},
             "failed_step": None,
             "problem": None,
-            "warnings": self._steps.warnings,
         }
         if probes_stopped_standby(self._settings.connection.url):
             # Without a ping, the heartbeat depends on the canaries of the active site.
@@ -148,18 +155,23 @@ class Run:
         finally:
             if self._steps.leases or report["problem"] or "revoke" not in report["steps"]:
                 self._clean_up()
-        if has_result and (warning := heartbeat.ping(self._settings.heartbeat, success=not report["problem"])):
-            report["warnings"].append(warning)
+        outcome = Outcome(self._steps.remarks, report["problem"] or "")
+        if has_result and (problem := heartbeat.ping(self._settings.heartbeat, success=outcome.is_success)):
+            self._steps.remarks.append(OpenPoint(problem))
         if self._settings.audit_backends and not self._stopped:
             self._check_audit_log(report, previous.get("request_id"))
         return self._save(report)
 
     def _save(self, report: dict[str, Any]) -> dict[str, Any]:
         try:
-            write_json(os.path.join(self._settings.state_directory, "state.json"), report)
+            write_json(os.path.join(self._settings.state_directory, "state.json"), self._add_remarks(report))
         except FileError as error:
-            report["warnings"].append(str(error))
-        return report
+            self._steps.remarks.append(OpenPoint(str(error)))
+        return self._add_remarks(report)
+
+    def _add_remarks(self, report: dict[str, Any]) -> dict[str, Any]:
+        remarks = self._steps.remarks
+        return {**report, REMARKS: [one.to_dict() for one in remarks], "warnings": list(map(str, remarks))}
 
     def _check_audit_log(self, report: dict[str, Any], previous_id: Optional[str]) -> None:
         report["request_id"] = self._steps.request_id
@@ -167,8 +179,9 @@ class Run:
         if report["problem"] or not (previous_id and report["request_id"]):
             return
         report["audit"] = check_delivery(self._settings.audit_backends, [previous_id, report["request_id"]])
-        report["warnings"] += [
-            f"{name} does not have the audit entry of the previous run. {result['problem']}".strip()
+        # The metrics report this failure, which is not one of the canary.
+        self._steps.remarks += [
+            Note(f"{name} does not have the audit entry of the previous run. {result['problem']}".strip())
             for name, result in report["audit"].items()
             if not result["found"]
         ]
@@ -222,7 +235,9 @@ class Run:
             self._in_flight.release()
         for name, revoke in (("lease", self._steps.revoke_leases), ("token", self._steps.revoke_token)):
             if problem := self._attempt(revoke, STEP_SECONDS):
-                self._steps.warnings.append(f"Cannot revoke the {name}. It is valid until it expires. {problem}")
+                self._steps.remarks.append(
+                    OpenPoint(f"Cannot revoke the {name}. It is valid until it expires. {problem}")
+                )
 
     def _write_metrics(self, report: dict[str, Any]) -> None:
         if not self._settings.metrics_file:

@@ -12,6 +12,7 @@ from typing import Any, Optional
 
 from ...base.errors import CustodesError, VaultApiError
 from ...base.untrusted import check_types
+from ...report.model import Note, Remark
 from ...vault_api.client import VaultClient
 from ...vault_api.login import auth
 from ...vault_api.mounts.audit import CANARY, MARKER, MARKER_FIELD
@@ -30,13 +31,13 @@ class Steps:
 
     Attributes:
         leases: IDs of the leases that are not revoked yet.
-        warnings: problems that do not fail the run.
+        remarks: the open points and the notes of the run.
         request_id: ID of the request that has read the secret, as in the audit log.
     """
 
     def __init__(self, settings: Settings, client: VaultClient) -> None:
         self.leases: list[str] = []
-        self.warnings: list[str] = []
+        self.remarks: list[Remark] = []
         self.request_id = ""
         self._settings, self._client = settings, client
         self._mounts: dict[str, bool] = {}
@@ -85,9 +86,11 @@ class Steps:
             if metadata.get("max_versions") != 1 or metadata.get("custom_metadata") != _OWNER:
                 self._client.request("POST", metadata_path, json={"max_versions": 1, "custom_metadata": _OWNER})
             elif len(metadata.get("versions") or {}) > 1:
-                self.warnings.append(
-                    f"Vault keeps {len(metadata['versions'])} versions of {path}, although the secret has "
-                    "max_versions=1. A higher max_versions of the mount takes precedence."
+                self.remarks.append(
+                    Note(
+                        f"Vault keeps {len(metadata['versions'])} versions of {path}, although the secret has "
+                        "max_versions=1. A higher max_versions of the mount takes precedence."
+                    )
                 )
             body = {"data": body, "options": {"cas": version}}
         self._client.request("POST", data_path, json=body)

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...net.kubernetes_objects import Object, get_field
+from ...report.model import Remark
 from ..alertmanager.own import HEARTBEAT_ALERTS
 from ..alerts.declarations import RuleFile, load_declarations
 from ..alerts.rules import check_job_names, get_names
@@ -52,7 +53,7 @@ class Choice:
         self.has_heartbeat = any(rule.name in HEARTBEAT_ALERTS for rule in foreign)
 
     def make_plan(
-        self, earlier: Record, rules: Object | None, ignored: Sequence[Workload], warn: Callable[[str], None]
+        self, earlier: Record, rules: Object | None, ignored: Sequence[Workload], report: Callable[[Remark], None]
     ) -> dict[str, Any]:
         """Return the plan for the filter monitoring_rules. `rules` is the installed PrometheusRule of `earlier`."""
         record, monitor, wishes = self._record, self._monitor, self._wishes
@@ -63,7 +64,7 @@ class Choice:
         installed = Installed(
             _list_proven_alerts(earlier, rules), set(earlier.components), earlier.jobs, earlier.instances
         )
-        selection = Selection(monitor.api, installed, self._make_trial(load_declarations(), installed), warn)
+        selection = Selection(monitor.api, installed, self._make_trial(load_declarations(), installed), report)
         selection.choose_jobs(given, (), wishes.expected_targets)
         record.jobs.update({kind: jobs for kind, jobs in selection.jobs.items() if kind not in (VAULT, SHIPPER)})
         record.instances = selection.instances
@@ -73,11 +74,11 @@ class Choice:
         # Unlike a discovered component, a planned one gets all alerts, whether they fit or not.
         planned = {one.kind for one in record.workloads if one.has_state} - set(selection.jobs)
         options = {"components": wishes.components, "planned_components": planned}
-        plan = describe_selection(selection, list(monitor.targets.values()), options, warn)
+        plan = describe_selection(selection, list(monitor.targets.values()), options, report)
         for kind in (VAULT, SHIPPER):
             plan["jobs"].setdefault(kind, [f"no-{kind}"])
         trial = self._make_trial(self.extend_rules(), installed)
-        plan["unfit"] = trial.find_unfit_alerts(plan, plan["components"], warn)
+        plan["unfit"] = trial.find_unfit_alerts(plan, plan["components"], report)
         if monitor.unread_notifiers:
             plan["unfit"]["Watchdog"] = f"it always fires, and its routes are unknown ({monitor.unread_notifiers[0]})"
         plan["routes"] = [] if "Watchdog" in dict(installed.alerts) else [one.config_text for one in monitor.notifiers]

@@ -15,6 +15,7 @@ from pathlib import Path
 from ...base.errors import AlertingError
 from ...base.text_files import select_certificates
 from ...net.kubernetes_objects import Object, get_field
+from ...report.model import Fix, Note, Remark
 from ..alertmanager.routing import parse_config
 from ..alerts.rendering import Plan
 from ..assessment.receivers import Finding
@@ -57,7 +58,6 @@ class Request:
     write: Callable[[Path, list[Object], int], None]
     confirm: Callable[[], bool]
     say: Callable[[str], None]
-    warn: Callable[[str], None]
 
 
 @dataclass
@@ -65,7 +65,7 @@ class Outcome:
     """The result. `is_pending` means that the cluster lacks a change."""
 
     lines: list[str] = field(default_factory=list)
-    todo: list[str] = field(default_factory=list)
+    remarks: list[Remark] = field(default_factory=list)
     is_pending: bool = False
 
 
@@ -104,8 +104,7 @@ class Deployment:
             plan, rules = self._build_rules()
         self._request.write(self._request.manifest, [*scrapes, rules], 0o644)
         if outcome.is_pending:
-            outcome.todo.append(f"Apply {self._request.manifest}, or set monitoring_rules_kubernetes_apply=true.")
-            outcome.todo += [f"Delete {name} after that." for name in obsolete]
+            outcome.remarks += [Note(f"Delete {name} after you apply the manifest.") for name in obsolete]
         else:
             objects.apply(objects.select_changed([rules]))
             self._wait_for_rules(rules)
@@ -118,7 +117,7 @@ class Deployment:
         if switch := evidence.judge_heartbeat():
             outcome.lines.append(f"the heartbeat: {switch.evidence}")
         is_untried = outcome.is_pending and new_scrapes
-        outcome.todo += self._watch.iter_todo(self._monitor, [] if is_untried else scraped)
+        outcome.remarks += self._watch.iter_remarks(self._monitor, [] if is_untried else scraped)
         self._write_vault_values()
         self._write_stack_values(rules, switch)
         return outcome
@@ -158,7 +157,9 @@ class Deployment:
     def _build_rules(self) -> tuple[Plan, Object]:
         request, record = self._request, Record(self._servers.name, self._watch.workloads)
         choice = Choice(self._servers, self._monitor, request.wishes, record)
-        plan = choice.make_plan(self._earlier, self._installed, self._watch.ignored, request.warn)
+        # The new scrapes can close a gap that an earlier plan had.
+        self._outcome.remarks = []
+        plan = choice.make_plan(self._earlier, self._installed, self._watch.ignored, self._outcome.remarks.append)
         installed = " ".join(f"alert: {rule['alert']}" for rule in list_alerts(self._installed))
         groups = request.customize(choice.extend_rules(), plan, installed=installed, has_heartbeat=choice.has_heartbeat)
         revision = hashlib.sha256(json.dumps(groups, sort_keys=True).encode()).hexdigest()[:12]
@@ -219,25 +220,26 @@ class Deployment:
         for vault, config in self._watch.list_new_configs():
             path = self._request.manifest.with_name(f"{vault.namespace}.{vault.name}.values.yml")
             self._request.write(path, [build_values(config)], 0o600)
-            self._outcome.todo.append(
-                f"Merge {path} into the Helm values of {vault}, upgrade the release, and restart its pods one at a "
-                "time. Without this telemetry, only their readiness is watched. The file has the whole configuration, "
-                "with any secret in it."
+            self._outcome.remarks.append(
+                Note(
+                    f"Merge {path} into the Helm values of {vault}, upgrade the release, and restart its pods one at a "
+                    "time. Without this telemetry, only their readiness is watched. The file has the whole "
+                    "configuration, with any secret in it. Then run this playbook again."
+                )
             )
 
     def _write_stack_values(self, rules: Object, switch: Finding | None) -> None:
         """A file that is no longer needed stays, because the operator may pass it to Helm."""
-        request, todo = self._request, self._outcome.todo
+        request, remarks = self._request, self._outcome.remarks
         namespaces = {one.namespace for one in self._watch.workloads}
         stack = StackValues(self._servers, self._stack, list_alerts(rules), namespaces, switch)
-        todo += stack.todo
-        for warning in stack.warnings:
-            request.warn(warning)
+        remarks += stack.remarks
         if stack.purposes:
             path = request.manifest.with_name("kube-prometheus-stack.values.yml")
             request.write(path, [stack.values], 0o644)
             purposes = ", ".join(stack.purposes)
-            todo.append(f"Merge {path} into the Helm values of the stack, and upgrade the release, for: {purposes}.")
+            step = f"Merge {path} into the Helm values of the stack, and upgrade the release, for: {purposes}."
+            remarks.append(Note(f"{step} Then run this playbook again."))
         if stack.heartbeat:
             path = request.manifest.with_name("heartbeat.alertmanagerconfig.yml")
             request.write(path, [stack.heartbeat], 0o644)
@@ -246,7 +248,6 @@ class Deployment:
                 f"tr -d '[:space:]' < FILE | kubectl --namespace {stack.heartbeat['metadata']['namespace']} "
                 f"create secret generic {HEARTBEAT_NAME} --from-file=url=/dev/stdin"
             )
-            todo.append(
-                f"Put the ping URL of a dead man's switch into a FILE, run `{command}`, and apply {path}. Now, nobody "
-                "learns of the loss of the whole cluster. Check at that service that the pings arrive."
-            )
+            text = "Without a dead man's switch, nobody learns of the loss of the whole cluster."
+            advice = f"Put its ping URL into a FILE, run this command, and apply {path}. Check that the pings arrive."
+            remarks.append(Note(text, Fix(advice, command)))

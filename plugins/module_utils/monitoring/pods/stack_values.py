@@ -10,6 +10,7 @@ from typing import Any
 
 from ...base.errors import AlertingError
 from ...net.kubernetes_objects import Object, get_field
+from ...report.model import Note, OpenPoint, Remark
 from ..alertmanager.config import HEARTBEAT
 from ..alertmanager.own import HEARTBEAT_ALERTS
 from ..alertmanager.routing import route_alert
@@ -46,8 +47,7 @@ class StackValues:
         values, purposes: the Helm values, and what they change. They repeat the settings that are right already,
             because they may replace the values of an earlier run.
         heartbeat: the AlertmanagerConfig for a dead man's switch, if the stack needs one.
-        todo: the steps that no values can take.
-        warnings: risks that a team may accept.
+        remarks: the steps that no values can take.
     """
 
     def __init__(
@@ -62,13 +62,12 @@ class StackValues:
         self.values: Object = {}
         self.purposes: list[str] = []
         self.heartbeat: Object = {}
-        self.warnings: list[str] = []
-        self.todo = servers.list_rejections()
-        self.todo += [f"Repair an Alertmanager that cannot be read: {one}" for one in self._monitor.unread_notifiers]
+        unread = [f"Repair an Alertmanager that cannot be read: {one}" for one in self._monitor.unread_notifiers]
+        self.remarks: list[Remark] = [OpenPoint(text) for text in (*servers.list_rejections(), *unread)]
         self._add_replicas()
         self._shorten_intervals()
         if not self._monitor.notifiers:
-            self.todo.append("Connect Prometheus to an Alertmanager. No alert is known to reach anyone.")
+            self.remarks.append(OpenPoint("Connect Prometheus to an Alertmanager. No alert is known to reach anyone."))
             return
         self._config = self._monitor.notifiers[0].config
         self._speed_up_routes(Routes(self._config, self._iter_labels(alerts, namespaces)))
@@ -80,7 +79,10 @@ class StackValues:
             try:
                 self._add_heartbeat()
             except AlertingError as error:
-                self.todo.append(f"Route the alert Watchdog to a dead man's switch outside of the cluster. {error}")
+                self._note(f"Route the alert Watchdog to a dead man's switch outside of the cluster. {error}")
+
+    def _note(self, text: str) -> None:
+        self.remarks.append(Note(text))
 
     def _set(self, path: str, value: Any, purpose: str, *, is_new: bool) -> None:
         *parents, name = path.split(".")
@@ -119,18 +121,18 @@ class StackValues:
 
     def _speed_up_routes(self, routes: Routes) -> None:
         if routes.lone:
-            self.warnings.append(
+            self._note(
                 f"If the receiver {routes.lone} fails, nobody else gets AlertmanagerDeliveryFailing. Route critical "
                 "alerts to a second receiver."
             )
         if routes.unrouted:
             name = max(routes.unrouted)
             fix = find_route_fix(self._config, routes.unrouted[name])
-            self.todo.append(f"Critical alerts such as {name} can reach nobody, in at least one namespace. {fix}")
+            self._note(f"Critical alerts such as {name} can reach nobody, in at least one namespace. {fix}")
         obstacle = self._explain_foreign_config()
         manual = routes.slow if obstacle else set(filter(is_from_resource, routes.slow))
         if manual:
-            self.todo.append(
+            self._note(
                 f"Let the routes to {', '.join(sorted(manual))} group by ['...'] and wait {GROUP_WAIT}s. They are in "
                 f"{obstacle or 'an AlertmanagerConfig'}, so Helm values cannot change them."
             )
@@ -151,14 +153,14 @@ class StackValues:
     def _check_heartbeat(self, switch: Finding) -> None:
         """The values do not speed it up, because its receiver may be a chat."""
         if switch.health > Health.UNPROVEN:
-            self.todo.append(
+            self._note(
                 f"Check the heartbeat's URL and Alertmanager's log. No ping is known to arrive. {switch.evidence}"
             )
         labels = relabel(self._monitor.config, {"alertname": "Watchdog", "severity": "none"}) or {}
         routes = [route for route in route_alert(self._config, labels) if route.integrations]
         if routes and all(route.repeat_interval > _MAX_HEARTBEAT_SECONDS for route in routes):
             timing = ", ".join(f"{name}: {value}" for name, value in HEARTBEAT.items())
-            self.todo.append(f"Send Watchdog to {routes[0].receiver} every minute. Give its route {timing}.")
+            self._note(f"Send Watchdog to {routes[0].receiver} every minute. Give its route {timing}.")
 
     def _add_heartbeat(self) -> None:
         """Values cannot add a receiver, because they would replace the list that has the user's secrets."""

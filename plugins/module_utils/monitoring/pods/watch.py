@@ -12,6 +12,7 @@ from typing import Any
 
 from ...base.untrusted import DataError
 from ...net.kubernetes_objects import Object
+from ...report.model import Note, OpenPoint, Remark
 from ..alerts.declarations import find_declaration
 from ..assessment.receivers import Health
 from ..assessment.stack import Monitor
@@ -106,8 +107,16 @@ class Watch:
             return f"NOT WATCHED, because {name} may not arrive. {finding.evidence}"
         return f"watched through {' and '.join(sources)}. {finding.evidence}"
 
-    def iter_todo(self, monitor: Monitor, applied: Collection[Workload]) -> Iterator[str]:
-        """Yield the steps that close a gap. `applied` are the workloads whose PodMonitor is in the cluster."""
+    def iter_remarks(self, monitor: Monitor, applied: Collection[Workload]) -> Iterator[Remark]:
+        """Yield an open point for each gap. `applied` are the workloads whose PodMonitor is in the cluster."""
+        yield from map(OpenPoint, self._iter_gaps(monitor, applied))
+        kinds = [one.kind for one in self.workloads]
+        if kinds.count(BACKUP) < kinds.count(VAULT):
+            yield Note(
+                "Run protect_vault. Not every Vault has a CronJob vault-snapshot, and no other backup is watched."
+            )
+
+    def _iter_gaps(self, monitor: Monitor, applied: Collection[Workload]) -> Iterator[str]:
         for one in self._lost:
             yield f"Restore {_TITLES[one.kind]} {one}, or add it to monitoring_kubernetes_ignore. It no longer runs."
         for found in self.found:
@@ -125,9 +134,6 @@ class Watch:
                 yield _explain_failed_scrapes(monitor, one)
             elif one.job:
                 yield f"Check the targets of the job {one.job}. It no longer scrapes each pod of {one} in time."
-        kinds = [one.kind for one in self.workloads]
-        if kinds.count(BACKUP) < kinds.count(VAULT):
-            yield "Run protect_vault. Not every Vault has a CronJob vault-snapshot, and no other backup is watched."
 
 
 def _explain_failed_scrapes(monitor: Monitor, workload: Workload) -> str:

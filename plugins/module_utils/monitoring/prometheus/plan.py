@@ -15,6 +15,7 @@ from typing import Any
 from ...base.disk.service_paths import resolve
 from ...base.errors import AlertingError
 from ...base.untrusted import load_json
+from ...report.model import Note, Remark
 from ..alertmanager.routing import select_routing
 from ..alerts.rules import DEFAULT_COMPONENT, check_job_names, get_names
 from ..alerts.trial import Trial
@@ -26,14 +27,12 @@ from .selection import Installed, Selection, parse_installed
 
 AUTO = "auto"
 """The value of a variable that the operator has not set."""
-_FIRST_SCRAPE_SECONDS = 75.0
-"""Time for the service discovery, and for the default scrape interval and timeout of Prometheus."""
 
 Options = Mapping[str, Any]
-Warn = Callable[[str], None]
+AddRemark = Callable[[Remark], None]
 
 
-def make_plan(server: Prometheus, options: Options, service_pid: int | None, warn: Warn) -> dict[str, Any]:
+def make_plan(server: Prometheus, options: Options, service_pid: int | None, report: AddRemark) -> dict[str, Any]:
     """Return the keys of ``__monitoring_rules_plan`` that differ from their defaults.
 
     Args:
@@ -74,7 +73,7 @@ def make_plan(server: Prometheus, options: Options, service_pid: int | None, war
     if options["state"] == "absent":
         return plan
 
-    plan.update(_plan_rules(server, config, _read_installed(directory), options, warn))
+    plan.update(_plan_rules(server, config, _read_installed(directory), options, report))
     components = [DEFAULT_COMPONENT, *plan["components"]]
     paths = [Path(directory, name) for component, name in rule_paths.FILES.items() if component in components]
     entries = rule_paths.list_missing_entries(paths, patterns, server.get_config_status().rules, bool(pid))
@@ -83,10 +82,10 @@ def make_plan(server: Prometheus, options: Options, service_pid: int | None, war
             config_file, entries, "the role found no process that reads it on this host"
         )
         raise AlertingError(f"{step} In a container, mount {directory} at the same path. Nothing was changed.")
-    if not pid and not os.path.exists(paths[0]):
-        warn(
-            f"The run fails unless rule_files ({', '.join(patterns)}) covers {directory}, or its mount in a container."
-        )
+    # A real run finds out at the reload.
+    if options["check_mode"] and not pid and not os.path.exists(paths[0]):
+        condition = f"rule_files ({', '.join(patterns)}) covers {directory}, or its mount in a container"
+        report(Note(f"The real run fails unless {condition}."))
     if entries:
         plan.update(entries=entries, config_file=resolve(config_file))
     return plan
@@ -106,28 +105,32 @@ def _read_installed(directory: str) -> Installed:
     return parse_installed({name: text for name, text in texts.items() if text})
 
 
-def _plan_rules(server: Prometheus, config: str, installed: Installed, options: Options, warn: Warn) -> dict[str, Any]:
+def _plan_rules(
+    server: Prometheus, config: str, installed: Installed, options: Options, report: AddRemark
+) -> dict[str, Any]:
     check_job_names(options["job_names"])
-    targets, pending = coverage.wait_for_scrapes(server, config, _FIRST_SCRAPE_SECONDS)
+    targets, pending = coverage.wait_for_scrapes(server, config, coverage.WAIT_SECONDS)
     if pending:
-        warn(coverage.describe_pending(pending))
+        report(coverage.describe_pending(pending))
     given = {kind: get_names(kind, options["job_names"]) for kind in options["job_names"]}
     trial = Trial(server, options["rules"], installed.alerts, options["expected_targets"])
-    selection = Selection(server, installed, trial, warn)
+    selection = Selection(server, installed, trial, report)
     selection.choose_jobs(given, options["written_jobs"], options["expected_targets"])
-    plan = describe_selection(selection, targets, options, warn)
+    plan = describe_selection(selection, targets, options, report)
     # The variables announce these jobs and components, so their absence is no finding.
     named_jobs = set(options["written_jobs"]).union(*given.values())
     plan["awaited_jobs"] = sorted(named_jobs - {target.job for target in targets})
     awaited = set(options["planned_components"]) - selection.list_components()
-    plan["unfit"] = trial.find_unfit_alerts(plan, set(plan["components"]) - awaited, warn)
+    plan["unfit"] = trial.find_unfit_alerts(plan, set(plan["components"]) - awaited, report)
     routes, errors = _read_routes(_list_alertmanagers(server), installed, options)
     if errors and not options["own_routes"]:
         plan["unfit"]["Watchdog"] = f"it always fires, and its routes are unknown ({errors[0]})"
     return {**plan, "routes": routes, "external_labels": coverage.read_external_labels(config)}
 
 
-def describe_selection(selection: Selection, targets: Sequence[Target], options: Options, warn: Warn) -> dict[str, Any]:
+def describe_selection(
+    selection: Selection, targets: Sequence[Target], options: Options, report: AddRemark
+) -> dict[str, Any]:
     """Return the plan without routes and trial. `options` has ``components`` and ``planned_components``."""
 
     if AUTO in options["components"]:
@@ -136,8 +139,8 @@ def describe_selection(selection: Selection, targets: Sequence[Target], options:
     else:
         demanded = set(options["components"])
         components = demanded
-    for warning in coverage.describe_missing(components - set(options["planned_components"]), selection.systems):
-        warn(warning)
+    for note in coverage.describe_missing(components - set(options["planned_components"]), selection.systems):
+        report(note)
 
     intervals = {
         kind: max((target.interval for target in targets if target.job in names), default=0)

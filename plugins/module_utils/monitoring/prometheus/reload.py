@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from ...base.errors import AlertingError
+from ...report.model import Note
 from .api import ConfigStatus
 from .rule_files import Comparison, RulesByPath
 
@@ -55,11 +56,13 @@ class Reload:
         # Prometheus reports its last reload time in whole seconds.
         return self._is_outdated(loaded, math.floor(max(self._changed_at, removed_at)))
 
-    def list_warnings(self) -> list[str]:
-        """Return a warning for each loaded file that may be a copy of a removed file. Raises AlertingError."""
+    def list_notes(self) -> list[Note]:
+        """Return a note for each loaded file that may be a copy of a removed file. Raises AlertingError."""
         return [
-            f"Prometheus has rules from {file}, which has the same name as the removed file {path}. If a container "
-            "mounts the removed file, remove that mount."
+            Note(
+                f"Prometheus has rules from {file}, which has the same name as the removed file {path}. If a container "
+                "mounts the removed file, remove that mount."
+            )
             for file, path in self._compare(self._server.get_config_status()).find_namesakes().items()
         ]
 

@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 
 from ...base.errors import AlertingError
 from ...base.untrusted import load_json
+from ...report.model import Fix, Note, OpenPoint, Remark
 from ..alerts.rules import JOB_NAME
 from ..alerts.trial import Trial
 from ..assessment.discovery import discover
@@ -79,11 +80,13 @@ class Selection:
         instances: the targets of each kind that shares a job with other systems.
     """
 
-    def __init__(self, server: Prometheus, installed: Installed, trial: Trial, warn: Callable[[str], None]) -> None:
+    def __init__(
+        self, server: Prometheus, installed: Installed, trial: Trial, report: Callable[[Remark], None]
+    ) -> None:
         self._server = server
         self._installed = installed
         self._trial = trial
-        self._warn = warn
+        self._report = report
         self._up = server.find_instances("up == 1")
         # The recorded series remembers a job that has lost all targets.
         self._known_jobs = {job for job, _instance in server.find_instances("up or security:job_targets:count")}
@@ -125,7 +128,8 @@ class Selection:
             if job in kept:
                 continue
             if obstacle := self._find_obstacle(kind, job, kept, job in shared):
-                self._warn(f"The alerts for {kind} ignore the job {job:.200}, because {obstacle}.")
+                fix = Fix(f"Change that, or list the jobs of {kind} in monitoring_rules_jobs.")
+                self._report(OpenPoint(f"The alerts for {kind} ignore the job {job:.200}, because {obstacle}.", fix))
                 continue
             self.jobs[kind] = sorted([*self.jobs[kind], job])
             if job in shared:
@@ -133,7 +137,9 @@ class Selection:
         if kind in self.instances:
             found = {instance for job, instance in targets if job in self.jobs[kind]}
             self.instances[kind] = sorted(found.union(self.instances[kind]))
-            self._warn(f"{kind} shares a job with other targets. After you add a target of {kind}, run the role again.")
+            self._report(
+                Note(f"{kind} shares a job with other targets. After you add a target of {kind}, run the role again.")
+            )
 
     def _find_obstacle(self, kind: str, job: str, kept: list[str], is_shared: bool) -> str:
         if not JOB_NAME.match(job):

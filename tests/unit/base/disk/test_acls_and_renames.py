@@ -131,7 +131,7 @@ def test_amtool_does_not_read_a_previous_configuration_that_another_user_control
     os.chown(dest, uid, UID)
     files = ConfigFiles(str(dest), grp.getgrgid(0).gr_name, lambda _path: pytest.fail("amtool ran"), None)
     files.apply(files.plan_install(serialize_config({}), {}))
-    assert f"amtool did not check {dest}.orig" in (files.check(files.plan_removal()) or "")
+    assert f"amtool did not check {dest}.orig" in str(files.check(files.plan_removal()))
 
 
 def test_size_of_the_data_excludes_link_targets(attacker: Attacker) -> None:
