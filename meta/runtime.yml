@@ -99,6 +99,21 @@ plugin_routing:
       action_plugin: custodes.security_dr.internal._reporting
     vault_snapshot_store_info:
       action_plugin: custodes.security_dr.internal._reporting
+    # These return the names of files, which may not be UTF-8.
+    configuration_snapshot_fetch:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.configuration_archive:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.safe_directory:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.safe_file:
+      action_plugin: custodes.security_dr.internal._reporting
+    internal.safe_file_info:
+      action_plugin: custodes.security_dr.internal._reporting
+    vault_operator_init:
+      action_plugin: custodes.security_dr.internal._reporting
+    vault_raft_snapshot_info:
+      action_plugin: custodes.security_dr.internal._reporting
     # These take key shares, which must stay out of the module's file.
     internal.vault_escrow_snapshot:
       action_plugin: custodes.security_dr.internal._piped_options

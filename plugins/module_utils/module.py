@@ -28,6 +28,7 @@ from .base.hiding.redaction import (
 )
 from .base.hiding.secret_values import clean_secret, clean_secrets
 from .base.playbooks import options_pipe
+from .base.playbooks.file_names import escape_bytes, pack_names, restore_bytes
 from .base.playbooks.module_options import empty_items, empty_options, find_yaml_mistakes
 from .base.renamed import with_earlier_keys
 from .base.text import escape_message, escape_result
@@ -165,6 +166,15 @@ class _TaskOptions(AnsibleModule):  # type: ignore[misc]
     def __init__(self) -> None:
         super().__init__(argument_spec={}, supports_check_mode=True)
 
+    @property
+    def params(self) -> dict[str, Any]:
+        """The options, in a form that AnsibleModule can log."""
+        return self._params
+
+    @params.setter
+    def params(self, options: dict[str, Any]) -> None:
+        self._params: dict[str, Any] = escape_bytes(options)
+
     def _ignore(self, *_args: Any, **_kwargs: Any) -> None:
         pass
 
@@ -200,6 +210,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             for name in (option, *rules.get("aliases", ()))
         }
         self._refused = ""
+        self._has_escaped_bytes = False
         self._remarks: list[Remark] = []
         self._accepted_risks: list[str] = []
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
@@ -207,6 +218,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         self._normalize_options(vault)
         shown = mask_values(self._describe_options(), self.no_log_values)
         self.log(" ".join(["Invoked with", *(f"{name}={value}" for name, value in shown.items())]), shown)
+        if self._has_escaped_bytes:
+            self._params = restore_bytes(self._params)
         if message := empty_options(self.argument_spec, task_options) or empty_items(self.argument_spec, self.params):
             self.fail_json(msg=message, error_type="OptionError")
         if self._refused:
@@ -221,8 +234,9 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
 
     @params.setter
     def params(self, options: dict[str, Any]) -> None:
-        options = _unwrap(options)
-        self._params = options
+        given = _unwrap(options)
+        self._params = options = escape_bytes(given)
+        self._has_escaped_bytes = options != given
         self._accepted_risks = (options or {}).pop(ACCEPTED_OPTION, self._accepted_risks)
         for name in self._normalizers.keys() & (options or {}).keys():
             try:
@@ -273,8 +287,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         # Do not escape the secrets that vault_secret_info returns to a task with no_log: they must stay unchanged.
         keep = "values" if self.hides_output and self.params.get("values") else None
         # Since 2.22, ansible-core masks no_log values only on the screen. Roles also write results to records.
-        masked: dict[str, Any] = mask_values(escape_result(result, keep), self.no_log_values)
-        return masked
+        return pack_names(mask_values(escape_result(result, keep), self.no_log_values))
 
     def log(self, msg: str, log_args: Mapping[str, Any] | None = None) -> None:
         """Write to syslog or the journal. Drop the message of AnsibleModule's constructor, which has all options."""

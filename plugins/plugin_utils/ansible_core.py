@@ -20,6 +20,7 @@ from ansible.plugins.action import ActionBase
 from ansible.release import __version__
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks.file_names import unpack_names
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import COLLECTION
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import load_remark
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import OPEN_POINTS, REMARKS
@@ -93,7 +94,7 @@ class Action(ActionBase):  # type: ignore[misc]
         execute = partial(super()._execute_module, module_name, task_vars=task_vars, **kwargs)
         options = self._task.args if module_args is None else module_args
         accepted: list[str] = []
-        result: dict[str, Any] = execute(module_args)
+        result: dict[str, Any] = unpack_names(execute(module_args))
         while result.get("failed") and (risks := list(map(load_risk, to_plain(result.get(RISKS, []))))):
             if all(risk.name in accepted for risk in risks):
                 break
@@ -102,7 +103,7 @@ class Action(ActionBase):  # type: ignore[misc]
             except CustodesError as error:
                 return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
             accepted += [risk.name for risk in risks]
-            result = execute({**options, ACCEPTED_OPTION: accepted})
+            result = unpack_names(execute({**options, ACCEPTED_OPTION: accepted}))
         is_concluded_later = run_state.is_in_job() or variables.get("ansible_collection_name") == COLLECTION
         if result.get("error_type") == OPEN_POINTS:
             if not is_concluded_later:

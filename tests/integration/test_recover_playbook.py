@@ -4,6 +4,8 @@
 """Test the parts of playbooks/recover-vault.yml that depend on Ansible: prompts, connections and skipped tasks."""
 
 import json
+import os
+import shutil
 from dataclasses import replace
 
 import pytest
@@ -144,3 +146,18 @@ def test_an_inventory_and_vault_store_are_enough(lab, tmp_path, request):
     assert [(read["path"], read["readable"]) for read in finished.record["secrets"]] == [("custodes/canary", True)]
     texts = finished.output + "".join(file.read_text() for file in playbook.directory.glob("*.*"))
     assert origin.root_token not in texts
+
+
+def test_names_in_latin_1_and_with_a_quote(lab, tmp_path, request):
+    origin = make_origin(lab, "latin", nodes=1, database=False)
+    request.addfinalizer(origin.cluster.destroy)
+    (directory := tmp_path / os.fsdecode(b"O'Hare caf\xe9")).mkdir()
+    snapshot = directory / os.fsdecode(b"\xe9t\xe9.snap")
+    shutil.copy(origin.snapshot, snapshot)
+    origin.cluster.wipe_and_start()
+    playbook = replace(origin.playbook(tmp_path, login=origin.seed.recovery), env={"PWD": str(directory)})
+
+    recovered = playbook.run("-e", f"vault_recovery_snapshot=./{snapshot.name}")
+
+    assert recovered.rc == 0, recovered.output
+    assert recovered.record["snapshot"]["path"] == str(snapshot)

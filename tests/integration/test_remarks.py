@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The way of a risk, an open point and a note from a module on several hosts to the end of ansible-playbook."""
 
+import os
 import shlex
 import subprocess
 
@@ -25,7 +26,7 @@ def work():
     module.report(OpenPoint("The rest.") if module.params["kind"] == "open" else Note("The hint."))
     if not module.check_mode:
         Path(module.params["path"]).touch()
-    return {"changed": True}
+    return {"changed": True, "names": list(map(str, Path(module.params["path"]).parent.iterdir()))}
 
 
 module.run(work)
@@ -103,3 +104,11 @@ def test_a_terminal_asks_once_for_all_hosts(estate, answer, done):
     estate.write(BEGIN, work("risk"), END)
     run = type_command(COMMAND, estate.directory, estate.env, {"Type yes": answer})
     assert (run.rc == 0, estate.done, run.output.count("Type yes")) == (bool(done), done, 1), run.output
+
+
+def test_a_returned_file_name_in_latin_1_is_a_path_for_the_next_task(estate):
+    (directory := estate.directory / os.fsdecode(b"caf\xe9")).mkdir()
+    path = "{{ found.names | select('search', '/caf') | first }}/new"
+    estate.write({**work("note"), "register": "found"}, {"test.toy.work": {"kind": "note", "path": path}})
+    run = estate.run()
+    assert (directory / "new").exists(), run.stdout

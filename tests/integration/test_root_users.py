@@ -7,6 +7,7 @@ The host is a directory on this machine, so its server is a listed endpoint. tes
 """
 
 import json
+import os
 import re
 from contextlib import ExitStack
 
@@ -91,7 +92,8 @@ def ca(cluster):
 def test_the_printed_settings_complete_a_rotation(ca, tmp_path):
     host = tmp_path / "host"
     host.mkdir()
-    for name in ("bundle.pem", "clients.pem"):
+    in_latin_1 = os.fsdecode(b"d\xe9p\xf4t.pem")
+    for name in ("bundle.pem", "clients.pem", in_latin_1):
         (host / name).write_text(ca.root)
     issued = ca.issue("localhost")
     write_private(
@@ -129,13 +131,13 @@ def test_the_printed_settings_complete_a_rotation(ca, tmp_path):
         assert (stopped.rc != 0, ca.read_signing_root()) == (True, "CN=root-1"), stopped.output
         settings = yaml.safe_load("\n".join(re.findall(r"(?m)^ +(ca_rotation_\w+: .*)$", stopped.output)))
         assert settings == {
-            "ca_rotation_files": [str(host / "clients.pem")],
+            "ca_rotation_files": [str(host / "clients.pem"), str(host / "d?p?t.pem")],
             "ca_rotation_replace_intermediates": True,
             "ca_rotation_leave_out": [*NO_SEARCH["ca_rotation_leave_out"], "certificate:partner.example.com"],
         }
         rotated = rotate.run(**settings)
     assert (rotated.rc, ca.read_signing_root()) == (0, "CN=root-2"), rotated.output
-    assert len(split_pems((host / "clients.pem").read_text())) == 2
+    assert [len(split_pems((host / name).read_text())) for name in ("clients.pem", in_latin_1)] == [2, 2]
     assert "1 of 1 servers" in rotated.flat_output
     assert token not in stopped.output + rotated.output
 

@@ -172,8 +172,8 @@ def test_examples_are_valid_tasks(module: Path) -> None:
                 task_options
             )
             assert not missing_options, f"{name} needs {missing_options}"
-    # No task names this action. meta/runtime.yml selects it.
-    if module.stem != "_piped_options":
+    # No task names these actions. meta/runtime.yml selects them.
+    if module.stem not in ("_piped_options", "_reporting"):
         assert f"{COLLECTION}.{module.stem}" in used_modules
 
 

@@ -13,6 +13,8 @@ TABLE_WIDTH = 100
 
 # These are the control characters except tabs and line breaks, the controls of the text direction, and surrogates.
 _CONTROL = r"\r(?!\n)|[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]"
+_CONTROL_IN_DATA = rf"(?![\udc80-\udcff])(?:{_CONTROL})"
+"""These surrogates are the bytes of a file name that is not UTF-8."""
 
 
 def escape_line(value: object) -> str:
@@ -64,8 +66,8 @@ def shorten_output(output: str, max_length: int = 1000) -> str:
 def escape_result(value: Any, keep: str | None = None) -> Any:
     """Return a copy of a module's result without characters that control a terminal, so that roles can show any field.
 
-    Roles also pass results on as data. Unlike `escape_message`, this function therefore keeps line endings and unusual
-    spaces, which a path may contain. The values of the key `keep` stay unchanged.
+    Roles also pass results on as data. Unlike `escape_message`, this function therefore keeps line endings, unusual
+    spaces and bytes that are not UTF-8, which a path may contain. The values of the key `keep` stay unchanged.
     """
     if isinstance(value, Mapping):
         return {
@@ -73,7 +75,7 @@ def escape_result(value: Any, keep: str | None = None) -> Any:
         }
     if isinstance(value, (list, tuple)):
         return [escape_result(item, keep) for item in value]
-    return re.sub(_CONTROL, lambda match: escape_line(match[0]), value) if isinstance(value, str) else value
+    return re.sub(_CONTROL_IN_DATA, lambda match: escape_line(match[0]), value) if isinstance(value, str) else value
 
 
 def _escape_key(key: Any) -> Any:
