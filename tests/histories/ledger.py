@@ -121,10 +121,6 @@ class Trial:
     def list_chains(self, state):
         return {one.chain for one in self.stored if one.kind is Kind.NOTE and one.name == state.name}
 
-    def is_simultaneous_escrow(self, stored):
-        """Snapshots are dated to the second, so an escrow snapshot from the chosen second does not count as newer."""
-        return "/escrow/" in stored.key and stored.date == math.floor(self.chosen)
-
     def is_damaged(self, state):
         """Return whether a state is passed over for damage that it really has."""
         if state.reason == "log_unusable":
@@ -227,8 +223,7 @@ class Ledger:
 
     def _judge_stored(self, trial):
         for marker in self._list_missing(trial):
-            holders = self._list_holders(trial, marker)
-            intact = [one for one in holders if not one.is_damaged and not trial.is_simultaneous_escrow(one)]
+            intact = [one for one in self._list_holders(trial, marker) if not one.is_damaged]
             if not self._is_named(trial, marker, intact):
                 yield f"{STORED_WRITE}: {marker.name} is in {[one.key for one in intact]}"
         if trial.next_store and not any(trial.next_store in label for label in trial.moved_to):

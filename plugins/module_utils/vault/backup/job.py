@@ -38,7 +38,7 @@ from ...vault_api.login import auth
 from ...vault_api.login.refusals import explaining_denials
 from ...vault_api.products import replication_problem
 from ...vault_api.survey import Survey
-from ..catalog.abandoned import iter_abandoned, list_recorded, select_kept
+from ..catalog.abandoned import iter_abandoned, list_recorded, record_kept
 from ..catalog.clusters import advise
 from ..catalog.copies import MAX_CLOCK_SKEW, MAX_COMPARED
 from ..catalog.kit_record import check_kit, read_kit_record
@@ -389,8 +389,7 @@ class _Run:
             if upload.last_good:
                 sample.append(upload.last_good)
             abandoned += iter_abandoned(manifest, self.line, sample, upload.entries)
-        if kept := select_kept(abandoned, now.timestamp()):
-            manifest["abandoned"] = kept
+        record_kept(manifest, abandoned, now.timestamp())
 
     def _read_pki(self, leader: VaultClient, manifest: Manifest) -> None:
         if not self.settings.metrics_file:

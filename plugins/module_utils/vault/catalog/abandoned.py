@@ -6,6 +6,10 @@
 A restore or a failover *abandons* a history, whose newest state can have the only copy of some writes. In the log, a
 later chain shows that. Among snapshots, only two neighbors show it, and the retention soon thins those out. So the
 backup that sees the break records it in the field ``abandoned``, and each later manifest repeats it.
+
+A restore by hand leaves no note, and raises the Raft index like any write. Within one Raft term, the leader's record
+shows it. An election rewrites that record too, so a new term never excludes a restore. The field ``before_elections``
+has those snapshots. It has its own limit, so that an unstable cluster does not displace the known breaks.
 """
 
 from __future__ import annotations
@@ -26,10 +30,15 @@ MAX_KEPT = 64
 
 
 class Abandoned(NamedTuple):
-    """The name of a snapshot or a chain, and the Unix time by which its history was abandoned."""
+    """The name of a snapshot or a chain, and the Unix time by which its history was abandoned.
+
+    Attributes:
+        is_before_election: the only sign is a new Raft term.
+    """
 
     name: str
     at: int
+    is_before_election: bool = False
 
 
 def select_kept(abandoned: Iterable[Abandoned], now: float) -> dict[str, int]:
@@ -37,16 +46,28 @@ def select_kept(abandoned: Iterable[Abandoned], now: float) -> dict[str, int]:
     # A date from a clock that was far ahead must not keep a state for years.
     recent = [one for one in abandoned if abs(now - one.at) <= KEPT_SECONDS]
     kept: dict[str, int] = {}
-    for name, at in sorted(recent, key=lambda one: one.at, reverse=True):
+    for one in sorted(recent, key=lambda one: one.at, reverse=True):
         if len(kept) < MAX_KEPT:
-            kept.setdefault(name, at)
+            kept.setdefault(one.name, one.at)
     return kept
 
 
 def list_recorded(manifest: Manifest) -> list[Abandoned]:
     """Return the abandoned snapshots that a manifest names."""
-    recorded = sanitize(manifest.get("abandoned"), {str: int})
-    return [Abandoned(name, at) for name, at in recorded.items()]
+    known = sanitize(manifest.get("abandoned"), {str: int})
+    suspected = sanitize(manifest.get("before_elections"), {str: int})
+    return [
+        *(Abandoned(name, at) for name, at in known.items()),
+        *(Abandoned(name, at, is_before_election=True) for name, at in suspected.items()),
+    ]
+
+
+def record_kept(manifest: Manifest, abandoned: Sequence[Abandoned], now: float) -> None:
+    """Add the snapshots that must stay to a new manifest."""
+    if known := select_kept((one for one in abandoned if not one.is_before_election), now):
+        manifest["abandoned"] = known
+    if suspected := select_kept((one for one in abandoned if one.is_before_election), now):
+        manifest["before_elections"] = suspected
 
 
 def iter_abandoned(
@@ -66,12 +87,14 @@ def iter_abandoned(
     for number, last in enumerate(earlier):
         # An operator can confirm a predecessor late. Until then, the backups have taken it for a copy.
         was_compared = any(relate(identify(last), identify(later)).is_one_line for later in earlier[:number])
-        if was_compared or _continues(new, last):
+        has_break = not _continues(new, last)
+        has_election = (new.get("term") or 0) > (last.get("term") or 0)
+        if was_compared or not (has_break or has_election):
             continue
         # A replay of the log cannot begin at a flagged snapshot.
         valid = next((one for one in earlier[number:] if not one.get("flagged")), last)
         for manifest in (last, valid):
-            yield Abandoned(manifest.get("name") or "", int(now.timestamp()))
+            yield Abandoned(manifest.get("name") or "", int(now.timestamp()), is_before_election=not has_break)
     if replaced := _find_replaced(line, listing):
         yield Abandoned(replaced.name, line.own.restored_at)
 

@@ -98,6 +98,15 @@ class State(NamedTuple):
         """Return this state with an objection."""
         return self._replace(reason=reason, detail=detail[:2000], request=request)
 
+    def is_newer_than(self, other: State) -> bool:
+        """Return whether this state may have writes that the other one lacks.
+
+        A snapshot is dated to the second, and by another clock than the log. So the Raft index decides between states
+        of about the same time. It cannot order distant ones, because a restore can lower it.
+        """
+        is_ahead = self.raft_index > other.raft_index and self.time > other.time - CLOCK_TOLERANCE
+        return self.time > other.time or is_ahead
+
     def exclude(self) -> State:
         """Return this state as one that the request does not mean."""
         return self.reject(Reason.NOT_REQUESTED, "it is newer than the requested state")
@@ -180,17 +189,14 @@ def _list_newer(request: Request, chosen: State, skipped: Sequence[State]) -> li
     has_every_write = chosen.is_log and chosen.time >= request.until
     if has_every_write:
         others = [state.exclude() for state in others]
-    excluded = [state for state in others if state.reason in BY_REQUEST and 0 < chosen.time < state.time]
+    excluded = [state for state in others if state.reason in BY_REQUEST and chosen.time and state.is_newer_than(chosen)]
     return excluded[:1] + [state for state in others if state.reason not in BY_REQUEST]
 
 
 def add_obstacle(timeline: Sequence[State], passed: State) -> list[State]:
     """Return the timeline with a state that has an objection, and that is newer than the loaded one."""
     for position, state in enumerate(timeline):
-        # A snapshot is dated to the second, and can have entries that the archive has not received.
-        is_ahead = state.raft_index > passed.raft_index and state.time > passed.time - CLOCK_TOLERANCE
-        is_newer = state.time > passed.time or is_ahead
-        if state.stage is Stage.LOADED or not is_newer:
+        if state.stage is Stage.LOADED or not state.is_newer_than(passed):
             return [*timeline[:position], passed, *timeline[position:]]
     return [*timeline, passed]
 

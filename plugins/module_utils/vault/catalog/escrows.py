@@ -21,8 +21,10 @@ from ..snapshot.manifest import Manifest
 from ..snapshot.names import ESCROW_FOLDER
 from ..snapshot.passport import Passport, get_passport
 from ..stores.base import Store
+from .choice import State
 from .copies import MAX_COMPARED, Copy, iter_valid_copies
 from .inventory import take_inventory
+from .lineage import get_source_index
 from .proven import SHARES, Trial, find_escrow_proofs
 
 MARKS = ("root_key_mark", "recovery_key_mark")
@@ -53,6 +55,12 @@ class Escrow(NamedTuple):
     def location(self) -> str:
         """The store and the name."""
         return f"{self.copy.store.label}/{self.copy.entry.name}"
+
+    @property
+    def state(self) -> State:
+        """This snapshot as an item of its cluster's timeline."""
+        entry = self.copy.entry
+        return State(entry.name, self.copy.store.label, entry.taken_at.timestamp(), get_source_index(self.manifest))
 
 
 def locate_escrow(options: Mapping[str, Any]) -> dict[str, Any]:

@@ -41,6 +41,7 @@ from .copies import (
 )
 from .generations import describe_later_rekey
 from .inventory import MAX_HEADERS, Inventory, take_inventory
+from .lineage import get_source_index
 from .request import LATEST, NEWEST, PREVIOUS, Request, parse_cutoff
 from .search import Candidate, RejectedError, Search
 
@@ -170,11 +171,13 @@ class FetchResult:
     @property
     def state(self) -> State:
         """This state as an item of a timeline."""
+        manifest = self.manifest or {}
+        own_index = self.info.index if self.info else manifest.get("index") or 0
         return State(
             self.copy.entry.name,
             self.copy.store.label,
             self.moment.timestamp(),
-            self.info.index if self.info else (self.manifest or {}).get("index") or 0,
+            get_source_index(manifest) or own_index,
             is_log=bool(self.replay),
             has_manifest=self.manifest is not None,
             stage=Stage.LOADED,

@@ -110,6 +110,11 @@ def _get_name_in_file(snapshot: str) -> str | None:
     return None if name == "vault" else name
 
 
+def get_source_index(manifest: Manifest) -> int:
+    """Return the Raft index of an escrow snapshot's source, or 0. Its own index counts the ephemeral node's writes."""
+    return int(sanitize(manifest.get("escrow_of"), {"index": int})["index"])
+
+
 def describe_source(manifest: Manifest) -> dict[str, object]:
     """Return the fields of ``escrow_of`` from which `identify` reads the source of an escrow snapshot."""
     source = identify(manifest)

@@ -31,6 +31,7 @@ def record(states: Sequence[State]) -> list[PassedOver]:
                 store=state.store,
                 is_log=state.is_log,
                 until=format_exact_time(state.time) if state.time else None,
+                index=state.raft_index or None,
                 reason=state.reason.value,
                 detail=state.detail,
                 request=state.request,
@@ -43,7 +44,9 @@ def read(snapshot: Mapping[str, Any]) -> list[State]:
     """Return the states that `record` has written to a chosen snapshot."""
     states = []
     for one in snapshot.get("passed_over", ()):
-        state = State(one["name"], one["store"], parse_exact_time(one["until"]), is_log=one["is_log"])
+        # The journal of an earlier release has no index.
+        index = one.get("index") or 0
+        state = State(one["name"], one["store"], parse_exact_time(one["until"]), index, is_log=one["is_log"])
         states.append(state.reject(Reason(one["reason"]), one["detail"], one["request"]))
     return states
 

@@ -53,6 +53,8 @@ class PassedOver(TypedDict):
     """``true`` if the state is the archived log after that snapshot."""
     until: str | None
     """Time until which the state has the cluster's writes."""
+    index: int | None
+    """Raft index of the state, if it is known. For an escrow snapshot, it is that of its source."""
     reason: str
     """One of the reasons. See docs/reference/passed-over.md#reasons."""
     detail: str

@@ -131,6 +131,8 @@ class Manifest(TypedDict, total=False):
     """The kept snapshots of abandoned histories, each with the Unix time at which its 30 days began. See
     docs/reference/backup-rules.md#abandoned-histories.
     """
+    before_elections: object
+    """The same for the last snapshot before each election, which can hide a restore by hand."""
     follows: object
     """(Internal) Snapshots that were already stored, although their date is later. While that date is in the future,
     they count as older.

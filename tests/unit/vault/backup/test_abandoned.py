@@ -121,6 +121,8 @@ def estate(prefix, monkeypatch):  # noqa: F811
     [
         ({}, False),
         ({"name": "new", "host": "b"}, True),
+        ({"has_note": False}, False),
+        ({"has_note": False}, True),
         ({"has_note": False, "term": 3}, True),
         ({"has_note": False, "term": 2}, True),
         ({"has_note": False, "host": "b"}, False),
@@ -191,6 +193,17 @@ def test_the_log_alone_shows_a_restore(estate, is_last_lost):
     assert estate.fetch(time) == state
 
 
+def test_elections_do_not_displace_the_state_before_a_recovery(estate):
+    last = estate.back_up()
+    estate.restore()
+    for _election in range(MAX_KEPT + 2):
+        estate.term += 1
+        estate.back_up()
+    estate.live(2)
+    assert last in estate.names()
+    assert len(estate.names()) == MAX_KEPT + 2
+
+
 def test_a_recovery_before_the_upgrade_counts(estate):
     last = estate.back_up()
     estate.restore()
@@ -214,10 +227,13 @@ def test_a_run_that_cannot_read_the_manifests_forgets_nothing(estate, monkeypatc
     assert last in estate.names()
 
 
-def test_an_election_abandons_nothing(estate):
-    estate.back_up()
-    estate.term += 1
-    estate.write(estate.server.put(LEADER))
+@pytest.mark.parametrize("elections", [0, 1])
+def test_the_last_snapshot_of_a_term_stays_for_30_days(estate, elections):
+    last = estate.back_up()
+    estate.term += elections
+    estate.live(2, 29)
+    assert (last in estate.names()) == bool(elections)
+    assert "abandoned" not in estate.store.read_manifest(max(estate.names()))
     estate.live(2)
     assert len(estate.names()) == 1
 

@@ -159,7 +159,7 @@ def _take_place(context: Context, found: FetchResult, wanted: FetchResult) -> Fe
     if found is wanted:
         return found
     opened = replace(found, request=wanted.request, rejected=wanted.rejected)
-    if found.moment > wanted.moment:
+    if found.state.is_newer_than(wanted.state):
         opened.timeline = add_replay(wanted.timeline, found.state, found.state.time)
         return opened
     context.warn(f"Skipped {wanted.title}: {_OTHER_ROOT_KEY}. This run uses the older {found.title}.")
@@ -206,7 +206,7 @@ def _choose(context: Context, wanted: FetchResult, usable: Sequence[_Usable]) ->
     wanted_at = wanted.copy.entry.taken_at
     # The escrow snapshot of a copy may lend its keys, but not its data.
     own = [one for one in usable if is_same_line(wanted.manifest or {}, one.candidate.escrow.manifest)]
-    if wanted.request.wants_newest and own and own[0].candidate.taken_at > wanted.moment:
+    if wanted.request.wants_newest and own and own[0].candidate.escrow.state.is_newer_than(wanted.state):
         return _download(context, own[0].candidate.escrow.copy), None
     keys = _read_keys(wanted)
     for one in usable:
@@ -232,7 +232,7 @@ def _choose_with_log(
 ) -> tuple[FetchResult, _Usable | None]:
     """Return the result of `_choose`, with the log up to the change of the root key."""
     found, used = _choose(context, wanted, usable)
-    if found.moment >= wanted.moment:
+    if found.moment == wanted.moment or found.state.is_newer_than(wanted.state):
         return found, used
     opener = used or next(one for one in usable if one.candidate.escrow.copy.entry.name == found.copy.entry.name)
     base = found if used else _download_source(context, wanted, opener)

@@ -17,7 +17,7 @@ from ....base.errors import ConfigError, FileError, RecoveryError
 from ....base.playbooks.module_options import empty_options
 from ....vault_api.nodes.cluster import read_cluster
 from ...catalog import passed_over
-from ...catalog.choice import BY_REQUEST, NEEDS_DECISION, Reason, State
+from ...catalog.choice import BY_REQUEST, NEEDS_DECISION, Reason
 from ...catalog.clusters import is_same_line
 from ...catalog.escrows import list_escrows, locate_escrow
 from ...catalog.fetch import FetchResult, fetch, find
@@ -56,7 +56,7 @@ def _keep_obstacles(earlier: ChosenSnapshot, found: FetchResult) -> None:
     own = found.choice.passed_over
     known = {(state.store, state.reason) for state in own}
     unusable = [state for state in passed_over.read(earlier) if state.reason not in (*BY_REQUEST, *NEEDS_DECISION)]
-    later = [state for state in unusable if not state.time or state.time > found.state.time]
+    later = [state for state in unusable if not state.time or state.is_newer_than(found.state)]
     if kept := [state for state in later if (state.store, state.reason) not in known]:
         found.timeline = [*kept, *(state for state in own if state.reason not in BY_REQUEST), found.state]
 
@@ -67,13 +67,10 @@ def _pass_over_escrows(context: Context, found: FetchResult) -> None:
     reachable = [options for options in context.settings.stores if open_store(options).label not in unreachable]
     for options in reachable:
         with suppress(FileError):
-            for escrow in list_escrows(open_store(locate_escrow(options)), datetime.now(timezone.utc))[:1]:
-                entry = escrow.copy.entry
-                if entry.taken_at > found.moment and is_same_line(found.manifest or {}, escrow.manifest):
-                    state = State(entry.name, escrow.copy.store.label, entry.taken_at.timestamp())
-                    found.pass_over(
-                        state.reject(Reason.OTHER_SEAL, "it is an escrow snapshot, for nodes without a seal")
-                    )
+            escrows = list_escrows(open_store(locate_escrow(options)), datetime.now(timezone.utc))
+            own = [escrow.state for escrow in escrows if is_same_line(found.manifest or {}, escrow.manifest)]
+            if own and own[0].is_newer_than(found.state):
+                found.pass_over(own[0].reject(Reason.OTHER_SEAL, "it is an escrow snapshot, for nodes without a seal"))
 
 
 def describe_found(context: Context, found: FetchResult) -> ChosenSnapshot:
