@@ -140,3 +140,6 @@
       ansible.builtin.fail:
         msg: "{{ __host_detection_plan.broken[inventory_hostname] }}"
       when: __host_detection_result is failed or __host_detection_result is unreachable
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

@@ -76,3 +76,6 @@
           {{ 'No signature was verified, because dr_drill_verify_signature is not set.' if __dr_drill_signatures.unsigned is not defined
           else 'These records have no verified signature: ' ~ __dr_drill_signatures.unsigned | map('to_json') | join(', ') }}
         __dr_drill_not_checked: "{{ __dr_drill_verified.not_checked + ([] if __dr_drill_all_signed else [__dr_drill_signature_gap]) }}"
+
+- name: Report the open points and the notes
+  ansible.builtin.import_playbook: plays/_end_job.yml

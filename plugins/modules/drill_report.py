@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Writes a self-contained HTML page for managers and auditors. The page contains the scorecard, a timeline, recovery
     times across all drills, the open findings and the evidence. The module can write the report as Markdown, too.
-  - If records were tampered with, the report shows a warning at the top. The task does not fail.
+  - If records were tampered with, the report says so at the top. The task does not fail.
   - The module runs on the controller, regardless of the task's target host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

@@ -12,7 +12,7 @@ from typing import Any
 
 from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import Batch, add_batch
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import repeat_warnings
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 
 RESULT = "__host_detection_result"
 
@@ -30,5 +30,5 @@ def summarize(variables: Mapping[str, Any], directory: str, batch: Batch, *, che
         Display().display(result["progress"])
     else:
         Display().display("\n".join(result["table"]))
-        repeat_warnings(variables)
+    run_state.report(*result["remarks"])
     return result

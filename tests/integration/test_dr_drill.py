@@ -17,6 +17,7 @@ from typing import Any
 
 import jsonschema
 import pytest
+import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from lab import Lab
 from lab.drill import BUCKET, DrillLab
@@ -87,6 +88,20 @@ def test_rehearsal_stops_nothing_and_writes_a_signed_record(site: DrillLab, tmp_
     tampered = verify.run(dr_drill_verify_signature=signer)
     assert tampered.rc == 2
     assert f"{file.name} has an invalid signature" in tampered.flat_output
+
+
+@pytest.mark.extra
+def test_a_standing_page_fails_the_rehearsal_and_its_heartbeat(site: DrillLab, tmp_path: Path) -> None:
+    site.prepare()
+    page = [{"labels": {"alertname": "Standing", "severity": "critical"}}]
+    requests.post(f"{site.alertmanager.url}/api/v2/alerts", json=page, timeout=10).raise_for_status()
+    pings = {"url": f"{site.lab.receiver.http}/standing", "report_failure": True}
+    rehearsal = site.playbook(dr_drill_records=str(tmp_path / "records"), dr_drill_heartbeats={"rehearsal": pings})
+    for arguments in (["--check"], []):
+        run = rehearsal.run("--tags", "alerting", *arguments)
+        assert (run.rc, run.flat_output.count("a real alert is firing: Standing. Resolve")) == (2, 1), run.output
+    assert read_newest_record(tmp_path / "records")["verdict"] == "failed"
+    assert [len(site.lab.receiver.arrived(path)) for path in ("standing", "standing/fail")] == [0, 1]
 
 
 @contextmanager

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.filter.stores import stores as read_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import parse_duration
@@ -18,6 +17,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.backups import observe_backups
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, to_plain
@@ -48,9 +49,8 @@ class ActionModule(Action):
             Drill(Path(settings.records), check_mode=self._task.check_mode).add_backups(backups)
         except (CustodesError, AnsibleError, ValueError) as error:
             # The Vault part reports invalid settings too, and then the drill still writes its record.
-            Display().warning(
-                f"Cannot read the snapshot stores and vault_rpo for the report: {hide(str(error), given, [])}"
-            )
+            reason = hide(str(error), given, [])
+            run_state.report(OpenPoint(f"Cannot read the snapshot stores and vault_rpo for the report: {reason}"))
             return {"changed": False}
         return {"changed": False, "backups": backups}
 

@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.service_paths import make_work_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line, escape_message
@@ -29,8 +28,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.pki.chain import IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbook
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit, read_cluster_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
     Action,
     evaluate,
@@ -150,7 +151,7 @@ class ActionModule(Action):
     def _plan(self) -> Json:
         settings = read_drill_settings(self._task.args["settings"], self._variables["hostvars"])
         survey = self._collect()
-        _warn_of_faults(survey)
+        _report_faults(survey)
         if not self._is_whole() or not (survey.hosts or survey.forecast):
             return {"estate": asdict(Estate(backup_timers=draft.list_backup_timers(survey)))}
         directory = self._kit or Path(settings.records)
@@ -180,8 +181,9 @@ class ActionModule(Action):
                 make_work_directory(directory, check_mode=False)
             path = file.write_plan(directory, drafted, ca_files)
         except FileError as error:
-            # A scheduled rehearsal may use a kit that it cannot write to.
-            Display().warning(escape_message(f"{error} The plan was not written."))
+            # A scheduled rehearsal of a plan may use a kit that it cannot write to.
+            kind = Note if settings.planned_parts else OpenPoint
+            run_state.report(kind(f"{error} The plan was not written."))
             return
         command = format_playbook(
             "dr_drill", list_inventories(self._variables), is_in_kit="__kit_entry_point" in self._variables
@@ -189,14 +191,11 @@ class ActionModule(Action):
         show(report.build_report(drafted, survey, path, command, settings))
 
 
-def _warn_of_faults(survey: Survey) -> None:
+def _report_faults(survey: Survey) -> None:
     for host in survey.hosts:
         for path in host.faults:
-            text = (
-                f"The fault of another drill is still in effect on {host.name}, until its timer rolls it back. "
-                f"To do that now, run the rollback command in {escape_line(path)} there."
-            )
-            Display().warning(escape_message(text))
+            text = "The fault of another drill is still in effect, until its timer rolls it back."
+            run_state.report(Note(text, Fix(f"To do that now, run the rollback command in {path}.")), host=host.name)
 
 
 def _without_ca_files(plan: Json) -> Json:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -27,15 +28,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fle
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.settings import AssessmentSettings
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.state.accepted import parse_ids
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.commands import format_playbooks
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Report
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import Line, render_lines
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, match_hosts, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, to_result
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.rollouts import read_results, summarize
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
-    Reader,
-    get_start_warnings,
-    repeat_warnings,
-)
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import Reader
 
 _NO_HOSTS = "!all"
 
@@ -83,11 +83,14 @@ class ActionModule(Action):
         # The command selects only the hosts that the operator has seen.
         hosts = {} if pattern == "all" else {"host_detection_hosts": pattern.replace(", ", ",")}
         deploy = format_playbooks("deploy_host_detection", inventory=inventory, limit=limit, **hosts)
-        warnings = get_start_warnings(self._variables)
-        show(report.build_report(assessment, deploy, warnings, report.MAX_TABLE_ROWS, inventory))
-        page = report.build_report(assessment, deploy, warnings, report.MAX_PAGE_ROWS, inventory)
+        screen = report.build_report(assessment, deploy, report.MAX_TABLE_ROWS, inventory)
+        page = report.build_report(assessment, deploy, report.MAX_PAGE_ROWS, inventory)
+
+        def render(concluded: Report) -> Iterator[Line]:
+            return render_lines(replace(screen, remarks=concluded.remarks))
+
         stem = Path(settings.assess_directory, report.NAME)
-        return conclude(page, assessment, stem, settings.fail_on, check_mode=self._task.check_mode)
+        return conclude(page, assessment, stem, settings.fail_on, check_mode=self._task.check_mode, render=render)
 
     def _plan_acceptance(self) -> dict[str, Any]:
         login = os.environ.get("SUDO_USER") or user_name()
@@ -98,8 +101,7 @@ class ActionModule(Action):
         ids = self._settings["ids"]
         lines, failure = acceptance.summarize(ids, self._iter_replies(), check_mode=self._task.check_mode)
         Display().display("\n".join(lines))
-        repeat_warnings(self._variables)
-        return {"failed": True, "msg": failure} if failure else {}
+        return to_result(Outcome(failure=failure))
 
     def _plan_rollout(self) -> dict[str, Any]:
         results = read_results(self._variables, self._variables["ansible_play_hosts_all"])

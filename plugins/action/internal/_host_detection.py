@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleActionFail, AnsibleConnectionFailure
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.redaction import list_values, mask_values
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_result
@@ -20,7 +19,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fin
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import answers, installation
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet.rollout import CANNOT_NOTIFY
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receivers import list_warnings
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, to_plain
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, name_host, to_plain
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.fleet_input import read_start
 
 _MODULE, _INSTALLER = "custodes.security_dr._host_detection", "custodes.security_dr.agent_service"
@@ -85,15 +86,15 @@ class ActionModule(Action):
         return bool(host["is_current"]) and not self._task.check_mode
 
     def _keep(self, options: Mapping[str, Any], host: Mapping[str, Any]) -> dict[str, Any]:
-        for warning in list_warnings(options["config"]):
-            Display().warning(warning)
+        run_state.report(*map(Note, list_warnings(options["config"])), host=name_host(self._variables))
         return {"changed": False, "changes": [], **host["report"]}
 
     def _conclude(self, options: Mapping[str, Any], host: Mapping[str, Any], result: dict[str, Any]) -> dict[str, Any]:
         has_webhook = bool((options["config"]["delivery"] or {}).get("destinations"))
         if not has_webhook and not host["has_exporter"]:
             result["cannot_notify"] = True
-            Display().warning(f"On at least one host: {CANNOT_NOTIFY}")
+            # The README installs the scanner without a receiver, and assess_hosts collects its findings.
+            run_state.report(Note(CANNOT_NOTIFY), host=name_host(self._variables))
         # As in agent_service, a finding must not show a credential.
         result["findings"] = mask_values(result["findings"], list_values([options["credentials"]]))
         if host["problems"]:

@@ -12,12 +12,13 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.filter._operator_path import operator_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_message
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import escape_line, escape_message
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps, subjects
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kit_key import provide_key
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import list_obstacles
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import (
     Code,
@@ -29,13 +30,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedu
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunModule, RunningPart
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import Json, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, OpenPoint
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import Line, render_remarks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.location import find_kit
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.drill_input import read_drill_settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches import (
     explain_missing_search,
     search_marker_here,
 )
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import to_result
 
 SPEC: dict[str, Json] = {
     "settings": {"type": "dict", "required": True},
@@ -64,15 +69,28 @@ class ActionModule(Action):
                     settings = replace(
                         settings, logs_problem=_explain_backends(settings, options["settings"], variables)
                     )
-                checked = check(settings, datetime.now(timezone.utc))
+                checked = check(settings, datetime.now(timezone.utc), self.open_consent(variables))
                 return {**checked, "signature": self._provide_kit_key(settings, variables)}
             if options["phase"] == "conclude":
-                return conclude(settings, options["outcome"], self._task.check_mode)
+                return self._conclude(settings, options["outcome"], variables)
             drill = Drill(Path(settings.records), check_mode=self._task.check_mode)
             values = _advance(drill, settings, options, partial(self._run_module, variables, result))
         except CustodesError as error:
             values = {"failed": True, "msg": escape_message(str(error)), "error_type": type(error).__name__}
         return {**result, **values}
+
+    def _conclude(self, settings: Settings, results: Json, variables: Json) -> Json:
+        summary, outcome, is_ping_due = conclude(settings, results, run_state.end_job(), self._task.check_mode)
+        if is_ping_due:
+            heartbeat = operator_path(variables, settings.heartbeats[settings.mode])
+            options = {"heartbeat": heartbeat, "success": outcome.is_success}
+            pinged = self._execute_module("custodes.security_dr.heartbeat_ping", options, task_vars=variables)
+            if pinged.get("failed"):
+                run_state.report(OpenPoint(str(pinged.get("msg"))))
+            outcome = replace(outcome, remarks=[*outcome.remarks, *run_state.end_job()])
+        run_state.show_lines(Line(escape_line(line)) for line in summary)
+        run_state.show_lines(render_remarks(outcome.remarks))
+        return to_result(outcome)
 
     def _provide_kit_key(self, settings: Settings, variables: Json) -> Json:
         kit = find_kit(variables.get("ansible_inventory_sources", ()))
@@ -85,7 +103,7 @@ class ActionModule(Action):
             if "__kit_entry_point" in variables:
                 raise DrillError(f"{error} The drill was not started. {advice}") from error
             # A scheduled rehearsal may use a kit that it cannot write to.
-            Display().warning(escape_message(f"{error} The record will not be signed. {advice}"))
+            run_state.report(OpenPoint(f"{error} The record is not signed.", Fix(advice)))
             return {}
 
     def _run_module(self, variables: Json, task_result: Json, name: str, options: Json, check_mode: bool) -> Json:
@@ -102,8 +120,8 @@ class ActionModule(Action):
         finally:
             self._task.check_mode = task_check_mode
         task_result["changed"] |= bool(result.get("changed")) and not check_mode
-        for key in result.keys() & {"warnings", "deprecations"}:
-            task_result.setdefault(key, []).extend(result[key])
+        if "deprecations" in result:
+            task_result.setdefault("deprecations", []).extend(result["deprecations"])
         return result
 
 
@@ -137,4 +155,7 @@ def _advance(drill: Drill, settings: Settings, options: Json, run_module: RunMod
             "steps": [{**s._asdict(), "code": s.code.name, "name": s.code.value, "dry_run": dry_run} for s in following]
         }
     finally:
+        if drill.check_mode:
+            # There will be no record from which the conclusion could read them.
+            run_state.report(*list_obstacles(part.result))
         drill.update_part(lambda _previous: {**part.result, "progress": asdict(part.progress)})

@@ -162,7 +162,7 @@ def _check_config(settings: Settings, path: str, out: TextIO) -> int:
     out.write(f"{path} is valid.\n")
     for destination in settings.delivery.destinations:
         if destination.type in WARNINGS:
-            out.write(f"Warning: {destination.name}: {WARNINGS[destination.type]}\n")
+            out.write(f"Note: {destination.name}: {WARNINGS[destination.type]}\n")
     return OK
 
 
@@ -277,8 +277,11 @@ def _prepare_image(settings: Settings, options: Any, out: TextIO) -> int:
 
 
 def _confirm(consequence: str, options: Any, out: TextIO) -> bool:
-    if options.yes:
-        return True
-    out.write(f"{consequence} To continue, type yes: ")
-    out.flush()
-    return sys.stdin.readline().strip() == "yes"
+    from ..report.risks import confirm  # noqa: PLC0415 - as above
+
+    def ask(question: str) -> Optional[str]:
+        out.write(f"{question}: ")
+        out.flush()
+        return sys.stdin.readline() or None
+
+    return bool(options.yes or confirm(ask, consequence))

@@ -6,12 +6,16 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
+from typing import NamedTuple
 
 from ..base.text import escape_line
+from ..report.model import Fix, OpenPoint, Remark
+from ..report.outcome import Outcome
 from .coverage import format_title
 from .data_loss import judge_loss
 from .fields import Part
-from .part import NOT_ROLLED_BACK, WOULD_ABORT
+from .part import NOT_ROLLED_BACK, list_obstacles
 from .record import FAILED, PASSED
 from .settings import Json, Settings
 
@@ -20,19 +24,26 @@ _FAILED_SUBJECT = f"{FAILED}: "
 """The beginning of a line of evidence about a host, an endpoint or another subject that has failed."""
 
 
-def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
-    """Return the ``summary``, the ``heartbeat`` to ping, and the ``failure`` (empty if the playbook succeeds).
+class Conclusion(NamedTuple):
+    """The lines about the parts and the record, the end of the job, and whether its mode's heartbeat gets a ping."""
+
+    summary: list[str]
+    outcome: Outcome
+    is_ping_due: bool
+
+
+def conclude(settings: Settings, results: Json, remarks: Sequence[Remark], check_mode: bool) -> Conclusion:
+    """Return the end of the playbook.
 
     Args:
-        outcome: the results of the tasks that wrote the ``record``, the ``signatures`` and the ``report``, and the
+        results: those of the tasks that wrote the ``record``, the ``signatures`` and the ``report``, and the
             ``summaries`` of this run's parts by name. Check mode has only the reason of the ``last_failure``.
+        remarks: those of all earlier tasks.
     """
     has_heartbeat = settings.mode in settings.heartbeats
     if check_mode:
-        summary, failure = ["Check mode writes no record."], outcome.get("last_failure", "")
-        return {"summary": summary, "ping": has_heartbeat, "passed": not failure, "failure": failure}
-    record, file = outcome["record"]["record"], outcome["record"]["record_file"]
-    passed = record["verdict"] == PASSED
+        return Conclusion(["Check mode writes no record."], Outcome(remarks, results["last_failure"]), has_heartbeat)
+    record, file = results["record"]["record"], results["record"]["record_file"]
     note = [] if settings.mode == "drill" else ["This rehearsal has checked only the prerequisites of each part."]
     summary = [*note]
     for part in record["parts"]:
@@ -40,25 +51,23 @@ def conclude(settings: Settings, outcome: Json, check_mode: bool) -> Json:
     if loss := judge_loss(record):
         summary.append(f"{loss.verdict}: Lose at most {loss.objective:g} s of data (vault_rpo)")
     summary += [_describe_not_drilled(name, needs) for name, needs in settings.not_drilled.items()]
-    summary += _warn_of_aborts(record)
-    if settings.has_stopping_part and not settings.alertmanagers:
-        summary.append("WARNING: A drill of these parts does not start without dr_drill_alertmanagers. Set it.")
-    if outcome["report"].get("changed"):
+    if results["report"].get("changed"):
         summary.append(f"Report: {settings.records}/report.html")
     summary += [f"Hash for the ticket: {record['sha256']}", file]
-    tasks = [*outcome["signatures"].get("results", []), outcome["report"]]
-    messages = [*(task.get("msg") for task in tasks), outcome["record"].get("metrics_problem")]
-    if errors := " ".join(dict.fromkeys(filter(None, messages))):
-        failure = (
-            f"{_report_rollback(record)}{errors} The record {file} was written. Sign an unsigned record with the "
-            "drill_signature module (docs/guides/drills.md#records). The next drill writes the report and the metrics "
-            "again."
-        )
-        return {"summary": summary, "ping": False, "passed": passed, "failure": failure}
+    obstacles = [point for part in record["parts"] for point in list_obstacles(part)]
+    failure = "" if record["verdict"] == PASSED else _explain(record, results["summaries"], file)
+    outcome = Outcome([*obstacles, *remarks, *_list_missing_outputs(results)], failure)
     # A run that --tags limits to some parts must not hide that the other parts are overdue.
-    ping = has_heartbeat and (not passed or set(settings.wanted_parts) <= set(settings.scope))
-    failure = "" if passed else _explain(record, outcome["summaries"], file)
-    return {"summary": summary, "ping": ping, "passed": passed, "failure": failure}
+    has_all_parts = set(settings.wanted_parts) <= set(settings.scope)
+    return Conclusion(summary, outcome, has_heartbeat and (has_all_parts or not outcome.is_success))
+
+
+def _list_missing_outputs(results: Json) -> list[Remark]:
+    sign = Fix("Sign an unsigned record with the drill_signature module (docs/guides/drills.md#records).")
+    repeat = Fix("The next drill writes the report and the metrics again.")
+    errors = [(task.get("msg"), sign) for task in results["signatures"].get("results", [])]
+    errors += [(results["report"].get("msg"), repeat), (results["record"].get("metrics_problem"), repeat)]
+    return [OpenPoint(error, fix) for error, fix in errors if error]
 
 
 def _summarize_part(part: Part) -> list[str]:
@@ -78,13 +87,6 @@ def _describe_not_drilled(name: str, needs: list[str]) -> str:
     if not needs:
         return f"not found: {name}"
     return f"not drilled: {name} needs {', '.join(needs)}"
-
-
-def _warn_of_aborts(record: Json) -> list[str]:
-    deviations = dict.fromkeys(text for part in record["parts"] for text in part.get("deviations", ()))
-    reasons = [escape_line(text) for text in deviations if text.startswith(WOULD_ABORT)]
-    advice = "Resolve that before the drill. To accept an alert, silence it, or add it to dr_drill_abort_ignore."
-    return [f"WARNING: {_end_sentence(reason)} {advice}" for reason in reasons]
 
 
 def _report_rollback(record: Json) -> str:

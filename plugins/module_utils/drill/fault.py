@@ -12,6 +12,7 @@ and writes NAME.stopped.
 
 from __future__ import annotations
 
+import os
 import re
 import time
 from collections.abc import Callable, Mapping
@@ -122,10 +123,13 @@ class FaultInjector:
         return {"changed": True, "fault": _build_result(state)}
 
     def would_inject(self, fault: Fault) -> bool:
-        """Return whether `inject` would change something. Raises DrillError if it would refuse the fault."""
+        """Return whether `inject` would change something. Raises DrillError or FileError if it would refuse."""
         if self._state_if_active(fault) is not None:
             return False
         self.check(fault)
+        existing = next(path for path in (self._directory, *self._directory.parents) if path.exists())
+        if not os.access(existing, os.W_OK):
+            raise FileError(f"Cannot create the state in {self._directory}: permission denied. Set `become: true`.")
         return True
 
     def check(self, fault: Fault) -> Fault:

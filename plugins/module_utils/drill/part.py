@@ -13,13 +13,14 @@ from ..base.hiding.command_output import hide_in_output
 from ..base.hiding.redaction import Redactor
 from ..base.text import escape_line, shorten_output
 from ..base.times import format_exact_time, normalize_time, parse_exact_time
+from ..report.model import Fix, OpenPoint, Remark
 from .earlier import without_earlier_keys
 
 Result = dict[str, Any]
 """The result of a drill part so far, in the format that `Drill.finish_part` expects."""
 
 WOULD_ABORT = "A drill would abort now: "
-"""The beginning of a deviation of a rehearsal. It is no failure, because the alert may end before the drill."""
+"""The beginning of a deviation of a rehearsal. The rehearsal checks its other prerequisites, and does not pass."""
 
 NOT_ROLLED_BACK = "the rollback failed in the part "
 """The beginning of the abort reason of a drill that has left a service down."""
@@ -58,6 +59,13 @@ def describe_real_alerts(firing: Mapping[str, Any]) -> str:
     names = dict.fromkeys(alert["labels"].get("alertname", "unnamed") for alert in firing["alerts"])
     # The size of a record is limited, and Alertmanager chooses the names.
     return f"a real alert is firing: {', '.join(names):.1000}" if names else ""
+
+
+def list_obstacles(result: Mapping[str, Any]) -> list[Remark]:
+    """Return an open point for each reason why a drill would abort in this part."""
+    fix = Fix("Resolve that before the drill. To accept an alert, silence it, or add it to dr_drill_abort_ignore.")
+    reasons = [text for text in result.get("deviations", ()) if text.startswith(WOULD_ABORT)]
+    return [OpenPoint(f"{reason.removesuffix('.')}.", fix) for reason in reasons]
 
 
 def merge(result: Result, updates: Mapping[str, Any]) -> Result:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The checks of the settings that run before a drill starts."""
+"""The checks of the settings that run before a drill starts. A rehearsal needs the same, except for the approval."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from datetime import datetime, timezone
 
 from ..base.errors import DrillError
 from ..base.times import normalize_time, parse_exact_time
+from ..report.model import Fix
+from ..report.risks import Consent, Risk, Setting
 from ..vault.catalog.request import LATEST
 from ..vault_api.nodes.addresses import spelled_as
 from .fault_commands import FAULT_TYPES
@@ -18,14 +20,16 @@ from .fields import SURVEY, SURVEY_VERSION
 from .settings import PARTS, STOP_NOTHING, Json, Settings, is_command
 
 
-def check(settings: Settings, now: datetime) -> Json:
+def check(settings: Settings, now: datetime, consent: Consent) -> Json:
     """Return the values for the record, and the ``failover_hosts`` and ``sandbox_hosts`` if those plays must run.
 
-    Raises DrillError with every problem of the settings.
+    Raises DrillError with every problem of the settings, and RiskError if the operator does not approve the drill.
     """
     problems = list(_find_problems(settings, now))
     if problems:
         raise DrillError(f"{' '.join(problems)} The drill was not started.")
+    if settings.affects_production:
+        consent.require(_describe_outage(settings))
     window = f"{settings.window['begin']} to {settings.window['end']}" if settings.affects_production else ""
     hosts: Json = {}
     if "failover" in settings.scope:
@@ -57,8 +61,8 @@ def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
             "Select them with dr_drill_parts and --tags."
         )
         return
-    if settings.affects_production:
-        yield from _check_approval(settings, now)
+    if settings.has_stopping_part:
+        yield from _check_safeguards(settings, now)
     # Ansible's filters and loops would print the credentials.
     nodes = settings.addresses(settings.vault_hosts) if "vault" in scope else []
     if "@" in "".join(nodes) or re.search("://[^:]*:.*@", settings.logs_primary.get("url", "")):
@@ -77,20 +81,28 @@ def _find_problems(settings: Settings, now: datetime) -> Iterator[str]:
         yield from _check_part(settings, part)
 
 
-def _check_approval(settings: Settings, now: datetime) -> Iterator[str]:
-    if not settings.environment or settings.confirm != settings.environment:
-        moves = ", and moves the production Vault to site B and back" if "failover" in settings.scope else ""
-        stopping = [part for part in settings.scope if part not in STOP_NOTHING]
-        yield (
-            f"This drill stops services in '{settings.environment}' ({', '.join(stopping)}){moves}. Set "
-            "dr_drill_environment, and set dr_drill_confirm to the same name. To run only the checks, without stopping "
-            "a service, use dr_drill_mode=rehearsal."
-        )
+def _describe_outage(settings: Settings) -> Risk:
+    moves = ", and moves the production Vault to site B and back" if "failover" in settings.scope else ""
+    stopping = [part for part in settings.scope if part not in STOP_NOTHING]
+    return Risk(
+        f"drill:{settings.environment}",
+        f"This drill stops services in '{settings.environment}' ({', '.join(stopping)}){moves}.",
+        Fix("To run only the checks, without stopping a service, use dr_drill_mode=rehearsal."),
+        Setting("dr_drill_confirm", settings.environment),
+        is_purpose=True,
+    )
+
+
+def _check_safeguards(settings: Settings, now: datetime) -> Iterator[str]:
+    if not settings.environment:
+        yield "Set dr_drill_environment to the name of the environment in which a drill stops services."
     window, minute = settings.window, f"{now.astimezone(timezone.utc):%Y-%m-%dT%H:%MZ}"
     times = {name: parse_exact_time(normalize_time(time)) for name, time in window.items()}
     if not all(times.values()):
         yield "dr_drill_window has an invalid time. Use UTC times such as 2026-11-27T20:00Z."
-    elif not ("begin" in times and times["begin"] <= now.timestamp() < times.get("end", 0)):
+    elif settings.affects_production and not (
+        "begin" in times and times["begin"] <= now.timestamp() < times.get("end", 0)
+    ):
         yield (
             f"The current time {minute} is outside the maintenance window {window.get('begin', '(no begin)')} to "
             f"{window.get('end', '(no end)')}. Set dr_drill_window, in UTC."

@@ -31,6 +31,7 @@ from .coverage import PART_LABELS, History
 from .data_loss import MISSED, judge_loss
 from .fields import KILLED, SKIP_NOTE, Backups, DrillRecord, Objective, Part
 from .findings import Assignment, add_finding, add_prevented_parts, carry_over_findings
+from .part import list_obstacles
 from .versions import SCHEMA_VERSION, check_version
 
 JOURNAL = "open.json"
@@ -231,7 +232,8 @@ class Drill:
             )
         parts = [{**part, "finished_at": part["finished_at"] or format_exact_time(now)} for part in drill["parts"]]
         all_parts_ran = {part["name"] for part in parts} == set(drill["scope"])
-        passed = outcome == "completed" and all_parts_ran and all(part["verdict"] == PASSED for part in parts)
+        all_parts_passed = all(part["verdict"] == PASSED and not list_obstacles(part) for part in parts)
+        passed = outcome == "completed" and all_parts_ran and all_parts_passed
         record = {
             **{name: value for name, value in drill.items() if name != PENDING_RESULT_KEY},
             "parts": parts,

@@ -56,7 +56,6 @@ class Settings:
     mode: str
     operator: str
     environment: str
-    confirm: str
     window: Mapping[str, str]
     records: str
     has_signature: bool

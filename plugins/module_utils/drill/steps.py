@@ -39,7 +39,7 @@ _FAILING_NOTIFICATIONS = (
 def observe(part: RunningPart) -> None:
     """Note what a killed drill has left. Skip the part if the window has ended or a real alert is firing.
 
-    A rehearsal only notes such an alert.
+    A rehearsal records such an alert as an obstacle, and continues.
     """
     part.progress.has_leftovers = vault_steps.state_file(part).exists()
     _yield_to_alerts(part)
@@ -66,11 +66,11 @@ def _yield_to_alerts(part: RunningPart) -> None:
         reason = skip_reason(settings.window["end"], firing, datetime.fromtimestamp(part.clock(), timezone.utc))
     else:
         reason = describe_real_alerts(firing)
-    if settings.mode == "drill":
+    if part.progress.dry_run:
+        fault_steps.note_abort(part, reason)
+    else:
         part.progress.skipped = bool(reason)
         part.record({"skip_reason": reason})
-    else:
-        fault_steps.note_abort(part, reason)
 
 
 def run(part: RunningPart, step: Step, outcome: Json) -> Json:

@@ -89,7 +89,7 @@ def _lock_id(part: RunningPart) -> str:
 
 
 def _check_locks(_part: RunningPart, _step: Step, outcome: Json) -> None:
-    # The recovery locks the snapshot store, and warns about a node without a lock.
+    # The recovery locks the snapshot store, and reports a node without a lock.
     lock_cluster({}, [], outcome["results"], {}, "", writes=False)
 
 

@@ -35,7 +35,7 @@ options:
   directory:
     description:
       - Directory on the controller for the files C(summary.json) and C(unfinished). If the directory is not writable,
-        the table includes a warning.
+        the run has an open point.
       - The summary keeps the inventory's other hosts from earlier runs, each with its time in C(updated).
       - The file C(unfinished) lists the hosts that failed or were not tried yet, one per line. To continue the rollout,
         run the playbook again with C(--limit @FILE), where C(FILE) is the path to this file.

@@ -46,7 +46,7 @@
       {{ dr_drill_mode }} of {{ __dr_drill_checked.environment }} {{ __dr_drill_record.record.outcome }}, {{ __dr_drill_record.record.verdict }}
   when: [__dr_drill_hook | length > 0, dr_drill_mode == 'drill', not ansible_check_mode]
 
-- name: Decide the outcome of the playbook
+- name: Show the verdict of each drill part, and ping the heartbeat
   custodes.security_dr.drill_step:
     settings: "{{ __dr_drill_settings }}"
     phase: conclude
@@ -56,19 +56,3 @@
       report: "{{ __dr_drill_report_result }}"
       last_failure: "{{ __dr_drill_last_failure.result.failure_reason | default('') }}"
       summaries: "{{ __dr_drill_summaries | default({}) }}"
-  register: __dr_drill_conclusion
-
-- name: Show the verdict of each drill part
-  ansible.builtin.debug:
-    msg: "{{ __dr_drill_conclusion.summary }}"
-
-- name: Ping the heartbeat of this mode
-  custodes.security_dr.heartbeat_ping:
-    heartbeat: "{{ dr_drill_heartbeats[dr_drill_mode] | custodes.security_dr._operator_path }}"
-    success: "{{ __dr_drill_conclusion.passed }}"
-  when: __dr_drill_conclusion.ping
-
-- name: Fail if the drill did not pass, or if its signature, report or metrics are missing
-  ansible.builtin.fail:
-    msg: "{{ __dr_drill_conclusion.failure }}"
-  when: __dr_drill_conclusion.failure | length > 0

@@ -10,14 +10,14 @@
   # The headers and the URL contain secrets.
   no_log: true
   register: __dr_drill_hook_response
-  # The drill must not fail if the webhook is unavailable.
+  # The drill must continue if the webhook is unavailable.
   failed_when: false
   # failed_when does not apply if the task times out.
   ignore_errors: true
   # The module's timeout restarts with every byte of the response.
   timeout: 120
 
-- name: Warn if the webhook request failed
-  ansible.builtin.debug:
-    msg: "The webhook request failed with status {{ __dr_drill_hook_response.status | default('none') }}. This does not affect the drill. Check dr_drill_hooks."
+- name: Report a failed webhook request
+  custodes.security_dr._report:
+    open_point: "A webhook request failed with status {{ __dr_drill_hook_response.status | default('none') }}. Check dr_drill_hooks."
   when: __dr_drill_hook_response.msg is defined

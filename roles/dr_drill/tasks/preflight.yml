@@ -37,8 +37,8 @@
   register: __dr_drill_start_result
 
 - name: Report a previous drill that was killed
-  ansible.builtin.debug:
-    msg: "The previous drill was killed. Its record is {{ __dr_drill_start_result.killed_record }}, with the outcome aborted."
+  custodes.security_dr._report:
+    note: "The previous drill was killed. Its record is {{ __dr_drill_start_result.killed_record }}, with the outcome aborted."
   when: __dr_drill_start_result.killed_record is not none
 
 - name: Record the restore tests and the state of the log archive

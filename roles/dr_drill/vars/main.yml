@@ -18,7 +18,6 @@ __dr_drill_settings: >-
     'mode': dr_drill_mode,
     'operator': dr_drill_operator | default('', true) | string,
     'environment': dr_drill_environment,
-    'confirm': dr_drill_confirm,
     'window': dr_drill_window | to_json | from_json,
     'records': __dr_drill_directory,
     'has_signature': dr_drill_signature | length > 0,

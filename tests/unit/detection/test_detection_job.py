@@ -417,7 +417,7 @@ def test_the_last_report_is_refused_if_later_runs_cannot_be_recorded(
 
 
 @pytest.mark.parametrize("kind", ["opsgenie", "jsm"])
-def test_only_opsgenie_gets_a_warning_that_names_its_successor(tmp_path, kind):
+def test_only_opsgenie_gets_a_note_that_names_its_successor(tmp_path, kind):
     destination = {"name": "pager", "type": kind, "token": "t", "url": "http://127.0.0.1:1/"}
     host = Host(tmp_path, delivery={"destinations": [destination]})
     path, out = tmp_path / "detect.json", io.StringIO()

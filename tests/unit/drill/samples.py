@@ -12,7 +12,9 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Progress
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.running_part import RunningPart
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.settings import PARTS, Settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 
+CONFIRMED = Consent({"dr_drill_confirm": "lab"}.get)
 ROLE = Path(__file__).parents[3] / "roles/dr_drill"
 NOW = 1800000000.0  # 2027-01-15T08:00:00Z
 PRODUCTION = "https://vault-1.example.com:443"
@@ -22,7 +24,7 @@ _VALID = {
     **{name: _DEFAULTS.get(f"dr_drill_{name}", "") for name in _NAMES if name != "plan"},
     "estate": {},
     **{f"{part}_fault": {"host": part, "systemd_unit": "a.service"} for part in PARTS if f"{part}_fault" in _NAMES},
-    **dict.fromkeys(("operator", "environment", "confirm"), "lab"),
+    **dict.fromkeys(("operator", "environment"), "lab"),
     **dict.fromkeys(("receiver", "host_detection_receiver"), {"type": "webhook"}),  # noqa: RUF024
     "tags": ["all"],
     "skip_tags": [],

@@ -21,26 +21,26 @@ def conclude_logs(failure_reason="Down.", not_drilled=None, stop_on_failure=Fals
     record["parts"] = [part]
     outcome = {"record": {"record": record, "record_file": "r"}, "signatures": {}, "report": {}}
     outcome["summaries"] = {"logs": judged["summary"]}
-    settings = SimpleNamespace(mode="drill", heartbeats={}, not_drilled=not_drilled or {}, has_stopping_part=False)
-    return conclude(settings, outcome, check_mode=False)
+    settings = SimpleNamespace(mode="drill", heartbeats={}, not_drilled=not_drilled or {}, wanted_parts=[], scope=[])
+    return conclude(settings, outcome, [], check_mode=False)
 
 
 def test_the_summary_has_the_reach_and_the_first_failures():
     shown = [f"  failed: {text}" for text in FAILURES[:10]]
     expected = ["failed: Logs work (covers 13 of 14 hosts)", *shown, "  and 2 more in the record"]
-    assert conclude_logs()["summary"][:12] == expected
+    assert conclude_logs().summary[:12] == expected
 
 
 @pytest.mark.parametrize("prefix", ["", "failed: "])
 @pytest.mark.parametrize("stop_on_failure", [False, True])
 def test_the_error_omits_the_failed_subjects_but_no_other_error(prefix, stop_on_failure):
     reason = " ".join([*(prefix + text for text in FAILURES), "Cannot clean up."])
-    failure = conclude_logs(reason, stop_on_failure=stop_on_failure)["failure"]
+    failure = conclude_logs(reason, stop_on_failure=stop_on_failure).outcome.failure
     assert "app-" not in failure
     assert "logs: failed. Cannot clean up. The summary above" in failure
     assert ("Reason: the part logs failed: Cannot clean up." in failure) == stop_on_failure
 
 
 def test_a_part_that_the_hosts_lack_needs_nothing():
-    summary = conclude_logs(not_drilled={"host_detection": [], "monitoring": ["a second server"]})["summary"]
+    summary = conclude_logs(not_drilled={"host_detection": [], "monitoring": ["a second server"]}).summary
     assert summary[12:14] == ["not found: host_detection", "not drilled: monitoring needs a second server"]

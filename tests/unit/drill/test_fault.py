@@ -70,6 +70,17 @@ def test_timer_starts_before_the_fault_is_injected_and_confirmed(host: Host, tmp
     assert result["fault"]["rolled_back_at"] is None
 
 
+def test_a_rehearsal_refuses_a_state_directory_that_it_cannot_create(
+    host: Host, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    injector = host.injector(tmp_path / "faults")
+    assert injector.would_inject(LOKI)
+    # The denial is simulated, because root may write anywhere.
+    monkeypatch.setattr("os.access", lambda path, _mode: path != tmp_path)
+    with pytest.raises(FileError, match="become"):
+        injector.would_inject(LOKI)
+
+
 def test_second_injection_changes_nothing(host: Host, tmp_path: Path) -> None:
     first = host.injector(tmp_path).inject(LOKI, 600, 5)
     host.commands_run.clear()

@@ -15,10 +15,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.isolate
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.kit_key import provide_key
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner
-from unit.drill.samples import NOW, running, settings
+from unit.drill.samples import CONFIRMED, NOW, running, settings
 
 UNSET = (
-    *("operator", "environment", "confirm", "alertmanagers", "receiver", "vault_hosts", "vault_unreachable"),
+    *("operator", "environment", "alertmanagers", "receiver", "vault_hosts", "vault_unreachable"),
     *("logs_hosts", "logs_secondary", "certificates_endpoints", "certificates_ca_cert", "certificates_renew"),
     *("logs_fault", "certificates_fault", "host_detection_fault", "monitoring_fault"),
     *("host_detection_host", "host_detection_receiver"),
@@ -28,7 +28,7 @@ RECEIVERS = {"receiver": {"type": "webhook"}, "host_detection_receiver": {"type"
 
 def check_in_kit(**changes):
     given = {**dict.fromkeys(UNSET, ""), "window": {}, "logs_primary": {}, **changes}
-    return check(settings(**given), datetime.fromtimestamp(NOW, timezone.utc))
+    return check(settings(**given), datetime.fromtimestamp(NOW, timezone.utc), CONFIRMED)
 
 
 @pytest.mark.parametrize(
@@ -113,9 +113,10 @@ def test_an_abort_names_only_its_own_cause():
     record["parts"] = [{"name": "logs", "title": "Logs", "verdict": "skipped"}]
     record["findings"] = [{"status": "open", "part": "logs", "text": "Repaired."}]
     outcome = {"record": {"record": record, "record_file": "r"}, "signatures": {}, "report": {}, "summaries": {}}
-    failure = conclude(settings(), outcome, check_mode=False)["failure"]
+    failure = conclude(settings(), outcome, [], check_mode=False).outcome.failure
     assert failure == "The drill was aborted and has not passed. Reason: the window ended. The record is r."
 
 
 def test_check_mode_fails_if_a_part_has_failed():
-    assert conclude(settings(), {"last_failure": "No snapshot."}, check_mode=True)["failure"] == "No snapshot."
+    outcome = conclude(settings(), {"last_failure": "No snapshot."}, [], check_mode=True).outcome
+    assert outcome.failure == "No snapshot."

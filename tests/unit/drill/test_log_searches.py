@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_searches 
     find_shared_search,
 )
 from lab.pki import Authority
-from unit.drill.samples import NOW, settings
+from unit.drill.samples import CONFIRMED, NOW, settings
 from unit.logs.config.test_fluent_bit_config import make_options
 
 LOKI = {"type": "loki", "host": "loki-1", "port": 3100}
@@ -59,7 +59,7 @@ def test_a_ca_file_is_found_beside_another_inventory(tmp_path, variables):
 def test_the_drill_shows_the_real_error_of_a_search(variables):
     problem = explain_missing_search(["primary"], ["app-1"], {}, variables)
     with pytest.raises(DrillError, match=r"ca\.pem"):
-        check(settings(logs_primary={}, logs_problem=problem), datetime.fromtimestamp(NOW, timezone.utc))
+        check(settings(logs_primary={}, logs_problem=problem), datetime.fromtimestamp(NOW, timezone.utc), CONFIRMED)
 
 
 def test_hosts_with_different_backends_have_no_shared_search(variables):

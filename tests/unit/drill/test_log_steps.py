@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part im
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.takeover import Service
-from unit.drill.samples import NOW, running, settings
+from unit.drill.samples import CONFIRMED, NOW, running, settings
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ def test_a_line_is_lost_only_after_the_backoff_of_a_sound_pipeline():
 def test_a_rehearsal_finds_that_the_fault_stops_both_backends():
     backends = {f"logs_{name}": {"name": name, "url": "https://loki.example.com"} for name in ("primary", "secondary")}
     with pytest.raises(DrillError, match="dr_drill_logs_secondary"):
-        check(settings(mode="rehearsal", **backends), datetime.fromtimestamp(NOW, timezone.utc))
+        check(settings(mode="rehearsal", **backends), datetime.fromtimestamp(NOW, timezone.utc), CONFIRMED)
 
 
 @pytest.mark.parametrize(("option", "count"), [("", 1), ("Retry_Limit 3", 1), ("Retry_Limit False", 0)])

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.file import format_plan, write_plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.plan.values import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
-from unit.drill.samples import NOW, settings
+from unit.drill.samples import CONFIRMED, NOW, settings
 from unit.drill.surveys import ALERTMANAGER, LOKI, answers
 
 __all__ = ["answers"]
@@ -63,7 +63,7 @@ def read_found(answers, plan=None, **changes):
 
 
 def list_scope(given):
-    return check(given, datetime.fromtimestamp(NOW, timezone.utc))["scope"]
+    return check(given, datetime.fromtimestamp(NOW, timezone.utc), CONFIRMED)["scope"]
 
 
 def test_the_file_loads_to_the_plan(answers):

@@ -5,12 +5,15 @@
 
 from __future__ import annotations
 
+from datetime import datetime, timezone
+
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.conclusion import conclude
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import outcome as judge_part
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.procedure import Code, Progress, Step, decide
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
 from unit.drill.samples import NOW, ROLE, running, settings
 
 DRY, ENDED = {"dry_run": True}, {"ended": True}
@@ -85,35 +88,37 @@ def test_only_a_part_after_a_fault_waits_for_alerts_to_resolve(name, wait):
     "answer", [{"alerts": [{"labels": {"alertname": "Down"}}]}, {"msg": "refused"}, {"alerts": []}]
 )
 @pytest.mark.parametrize("parts", [["vault"], ["alerting"], ["vault", "logs"]])
-def test_a_rehearsal_names_what_aborts_the_drill_and_continues(parts, answer):
+def test_a_rehearsal_continues_and_fails_if_the_drill_aborts(parts, answer, tmp_path):
     drill = running(parts[0], lambda *_call: answer, parts=parts)
     rehearsal = running(parts[0], lambda *_call: answer, DRY, parts=parts, mode="rehearsal", window={})
     steps.observe(drill)
     steps.observe(rehearsal)
     assert (rehearsal.calls, rehearsal.progress.skipped) == (drill.calls, False)
-    warnings = list_warnings(rehearsal)
-    assert len(warnings) == drill.progress.skipped
-    assert all(drill.result["skip_reason"] in warning for warning in warnings)
+    outcome = judge_rehearsal(rehearsal, tmp_path)
+    assert outcome.is_success is not drill.progress.skipped
+    assert [drill.result["skip_reason"] in point.text for point in outcome.open_points] == [
+        True
+    ] * drill.progress.skipped
 
 
-def test_a_rehearsal_names_an_alert_that_only_the_host_of_the_fault_sees():
+def test_a_rehearsal_names_an_alert_that_only_the_host_of_the_fault_sees(tmp_path):
     part = running("logs", progress=DRY, mode="rehearsal", alertmanagers=[])
     steps.observe(part)
     steps.run(part, Step(Code.CHECK_FAULT, state="injected"), {"fault": None, "would_stop": "Down fires"})
-    assert "Down fires" in list_warnings(part)[0]
+    assert "Down fires" in judge_rehearsal(part, tmp_path).explain()
 
 
-@pytest.mark.parametrize(("name", "warnings"), [("logs", 1), ("vault", 0)])
-def test_a_rehearsal_warns_that_a_drill_with_a_fault_needs_an_alertmanager(name, warnings):
-    part = running(name, progress=DRY, parts=[name], mode="rehearsal", alertmanagers=[])
-    assert ["dr_drill_alertmanagers" in warning for warning in list_warnings(part)] == [True] * warnings
-
-
-def list_warnings(part):
-    parts = [{"name": "logs", "title": "", "verdict": "passed", **part.result}] * 2
-    record = {"mode": "rehearsal", "verdict": "passed", "sha256": "", "parts": parts}
-    outcome = {"record": {"record": record, "record_file": ""}, "report": {}, "signatures": {}}
-    return [line for line in conclude(part.settings, outcome, False)["summary"] if line.startswith("WARNING")]
+def judge_rehearsal(part, directory):
+    drill, now = Drill(directory / "records"), datetime.fromtimestamp(NOW, timezone.utc)
+    drill.start({"mode": "rehearsal", "scope": [part.name], "operator": "ada"}, [], now)
+    drill.start_part(part.name, "Title", {"description": "", "maximum": 1, "unit": "s"}, now)
+    drill.finish_part(part.name, part.result, now)
+    written = drill.finish(None, now)
+    outcome = conclude(
+        part.settings, {"record": written, "report": {}, "signatures": {}, "summaries": {}}, [], False
+    ).outcome
+    assert (written["record"]["verdict"] == "passed") == outcome.is_success
+    return outcome
 
 
 @pytest.mark.parametrize(
@@ -184,7 +189,7 @@ def test_a_failed_rollback_aborts_the_drill_and_is_reported_first(report):
     record["parts"] = [{**FAILED_PART, "name": "logs"}, FAILED_PART]
     outcome = {"record": {"record": record, "record_file": ""}, "signatures": {}, "report": report}
     outcome["summaries"] = {"logs": "Too slow.", "certificates": judged["summary"]}
-    assert conclude(part.settings, outcome, False)["failure"].split(".")[0].endswith("Sealed")
+    assert conclude(part.settings, outcome, [], False).outcome.failure.split(".")[0].endswith("Sealed")
 
 
 def test_the_drill_continues_if_the_cleanup_completes_the_rollback():
@@ -261,8 +266,8 @@ def test_lost_miner_alert_quotes_the_summary_of_the_scan():
         ("passed", ["all"], {}, True, ""),
         ("passed", ["logs"], {}, False, ""),
         ("failed", ["logs"], {}, True, "Too slow? The record"),
-        ("passed", ["all"], {"signatures": {"results": [{"msg": "No key."}, {}]}}, False, "No key."),
-        ("passed", ["all"], {"report": {"msg": "Disk full."}}, False, "Disk full."),
+        ("passed", ["all"], {"signatures": {"results": [{"msg": "No key."}, {}]}}, True, "No key."),
+        ("passed", ["all"], {"report": {"msg": "Disk full."}}, True, "Disk full."),
     ],
 )
 def test_conclusion(verdict, tags, tasks, ping, named):
@@ -271,7 +276,7 @@ def test_conclusion(verdict, tags, tasks, ping, named):
     record = {"mode": "drill", "verdict": verdict, "parts": parts, "findings": findings, "abort_reason": None}
     outcome = {"record": {"record": record, "record_file": "r.json"}, "signatures": {}, "report": {}, **tasks}
     record["sha256"], outcome["summaries"] = "hash", {"logs": "logs: failed. Too slow?"}
-    result = conclude(settings(tags=tags, heartbeats={"drill": {}}), outcome, check_mode=False)
-    assert (result["ping"], result["passed"], bool(result["failure"])) == (ping, verdict == "passed", bool(named))
-    assert named in result["failure"]
-    assert "Old." not in result["failure"]
+    result = conclude(settings(tags=tags, heartbeats={"drill": {}}), outcome, [], check_mode=False)
+    assert (result.is_ping_due, result.outcome.is_success) == (ping, not named)
+    assert named in result.outcome.explain()
+    assert "Old." not in result.outcome.explain()

@@ -11,10 +11,11 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_options import fault_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.preflight import check
-from unit.drill.samples import NOW, PRODUCTION, settings
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, RiskError
+from unit.drill.samples import CONFIRMED, NOW, PRODUCTION, settings
 
 TIME = datetime.fromtimestamp(NOW, timezone.utc)
-UNAPPROVED = {"confirm": "", "window": {}}
+UNAPPROVED = {"window": {}}
 
 
 def dr_address(address):
@@ -36,7 +37,7 @@ def dr_address(address):
     ],
 )
 def test_valid_settings(changes, scope, has_window):
-    checked = check(settings(**changes), TIME)
+    checked = check(settings(**changes), TIME, CONFIRMED if has_window else Consent())
     assert (checked["scope"], bool(checked["window"])) == (scope, has_window)
 
 
@@ -44,12 +45,7 @@ def test_valid_settings(changes, scope, has_window):
     ("changes", "named"),
     [
         ({"mode": "real"}, "dr_drill_mode"),
-        ({"confirm": "production"}, "dr_drill_confirm"),
-        ({"environment": "", "confirm": ""}, "dr_drill_environment"),
-        (
-            {"tags": ["failover"], "has_second_site": True, "confirm": ""},
-            "moves the production Vault.*dr_drill_confirm",
-        ),
+        ({"environment": ""}, "dr_drill_environment"),
         ({"tags": ["failover"]}, "vault_site_b"),
         ({"tags": ["nothing"]}, "dr_drill_parts"),
         ({"parts": ["logs", "nothing"]}, "dr_drill_parts"),
@@ -75,7 +71,21 @@ def test_valid_settings(changes, scope, has_window):
 )
 def test_invalid_settings(changes, named):
     with pytest.raises(DrillError, match=named):
-        check(settings(**changes), TIME)
+        check(settings(**changes), TIME, CONFIRMED)
+    if named not in ("outside", "dr_drill_mode"):
+        with pytest.raises(DrillError, match=named):
+            check(settings(**changes, mode="rehearsal"), TIME, CONFIRMED)
+
+
+@pytest.mark.parametrize(
+    ("changes", "named"),
+    [({}, "stops services"), ({"tags": ["failover"], "has_second_site": True}, "moves the production Vault")],
+)
+def test_a_drill_needs_the_name_of_its_environment_or_a_yes(changes, named):
+    drill = settings(**changes)
+    with pytest.raises(RiskError, match=f"(?s){named}.*-e dr_drill_confirm={drill.environment}$"):
+        check(drill, TIME, Consent({"dr_drill_confirm": "another"}.get))
+    assert check(drill, TIME, Consent(ask=lambda _question: "yes"))["window"]
 
 
 @pytest.mark.parametrize(

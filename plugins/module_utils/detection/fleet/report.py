@@ -38,7 +38,6 @@ Record = Mapping[str, Any]
 def build_report(
     assessment: Record,
     deploy: str,
-    warnings: Sequence[str] = (),
     limit: int = MAX_TABLE_ROWS,
     inventory: Sequence[str] = (),
 ) -> Report:
@@ -64,11 +63,7 @@ def build_report(
         headline=_INCOMPLETE if incomplete else _choose_headline(worst, has_gaps=bool(gaps)),
         summary=summary,
         scope=[_describe_scope(assessment)],
-        attention=[
-            *_list_selection_notices(assessment, inventory),
-            *map(Notice, warnings),
-            *_list_notices(hosts, deploy),
-        ],
+        attention=[*_list_selection_notices(assessment, inventory), *_list_notices(hosts, deploy)],
         sections=[_build_section(title, rows, limit) for title, rows in sections.items()],
         next_steps=[],
         scale=SCALE,

@@ -20,6 +20,7 @@ from ...base.renamed import REPORTS, with_earlier_keys
 from ...base.text import escape_line
 from ...base.untrusted import DataError, check_types
 from ...notify.events import SEVERITIES
+from ...report.model import OpenPoint
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
 SUMMARY_FORMAT = 1
@@ -117,7 +118,7 @@ def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = Tru
     """Save the summary. Return the `format_table` lines, and the `reasons` of the batch's failures that count, by host.
 
     `progress` is the line of totals if a later batch will show the whole table, and otherwise empty.
-    If the directory cannot be written, the table includes a warning and the rollout continues.
+    If the directory cannot be written, `remarks` has an open point, and the rollout continues.
     """
     hosts = {host: summarize_host(result) for host, result in batch.results.items()}
     failed = [host for host, entry in hosts.items() if entry["state"] in _FAILURE_STATES]
@@ -126,19 +127,17 @@ def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = Tru
     lines = format_table(hosts, waiting)
     # Ansible also counts the failures of earlier batches when it decides to stop.
     progress = "" if counted or not waiting else lines[-1]
-    if silent := [host for host, entry in hosts.items() if entry.get("cannot_notify")]:
-        lines += ["", f"{name_hosts(silent)}: {CANNOT_NOTIFY}"]
+    remarks = []
     if write:
         earlier = _read_earlier(directory, set(batch.inventory).difference(hosts, waiting))
         try:
             _write(directory, hosts, earlier, [*failed, *waiting], now)
         except FileError as error:
-            lines += ["", f"The summary was not saved. {error}"]
-            progress = ""
+            remarks.append(OpenPoint(f"The summary was not saved. {error}"))
         else:
             lines += ["", *_describe_files(directory, earlier, is_finished=not (failed or waiting))]
     reasons = {host: hosts[host]["reason"] for host in counted if host in batch.hosts}
-    return {"table": lines, "reasons": reasons, "progress": progress}
+    return {"table": lines, "reasons": reasons, "progress": progress, "remarks": remarks}
 
 
 def _read_earlier(directory: Path, names: Collection[str]) -> Hosts:

@@ -14,6 +14,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.action.internal import host_detection_summary as plugin
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fleet import rollout as summary
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
 from ansible_collections.custodes.security_dr.plugins.modules.internal import host_detection_summary as documented
 from unit.modules.runner import accepted_options, documented_options, validated_spec
 
@@ -102,8 +103,8 @@ def test_unwritable_directory_does_not_stop_the_rollout(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     result = summary.add_batch(tmp_path / "file" / "below", make_batch("app-1"), NOW)
     assert result["reasons"] == {}
-    assert result["table"][-1].startswith("The summary was not saved. Cannot create ")
-    assert not result["progress"]
+    assert Outcome(result["remarks"]).explain().startswith("The summary was not saved. Cannot create ")
+    assert "3 not tried yet" in result["progress"]
 
 
 def test_the_totals_replace_the_table_until_a_host_has_failed(tmp_path: Path) -> None:
