@@ -47,9 +47,16 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+remarks:
+  description: The open point of a heartbeat that was not sent.
+    Each item has C(kind), C(text), C(advice) and C(command).
+  returned: when there is one
+  type: list
+  elements: dict
+  sample: [{kind: open_point, text: "Cannot send the heartbeat.", advice: "", command: ""}]
 problem:
   description: Reason why the heartbeat was not sent, or null.
-  returned: success
+  returned: unless an option is invalid
   type: str
   sample: null
 """

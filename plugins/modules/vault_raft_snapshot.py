@@ -68,6 +68,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+remarks:
+  description: The notes. Each item has C(kind), C(text), C(advice) and C(command).
+  returned: when there is one
+  type: list
+  elements: dict
+  sample: [{kind: note, text: /backups is not a directory., advice: "", command: ""}]
 path:
   description: Path to the snapshot.
   returned: success

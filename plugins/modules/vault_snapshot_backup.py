@@ -14,6 +14,7 @@ description:
   - Streams one snapshot from the leader to all stores simultaneously, and verifies it during the download. Then it
     verifies each stored copy, writes its manifest, and deletes old snapshots according to the retention policy.
   - Fails unless every required store has a verified copy. The result includes any error for each store.
+  - An open point, such as old snapshots that it cannot delete, fails the task although RV(result) is V(success).
   - The module compares the new snapshot with the last valid one. If the Raft index is lower or too many keys are
     missing, the module stores the snapshot, flags it, and fails. This happens, for example, if Vault was reinitialized.
     A recovery never selects a flagged snapshot as the latest snapshot.
@@ -123,6 +124,13 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+remarks:
+  description: The notes, and the open points, which fail the task.
+    Each item has C(kind), C(text), C(advice) and C(command).
+  returned: when there is one
+  type: list
+  elements: dict
+  sample: [{kind: open_point, text: Cannot delete old snapshots., advice: "", command: ""}]
 result:
   description: V(success), V(skipped), V(flagged) or V(failed). The task fails if the result is V(flagged) or V(failed).
   returned: always

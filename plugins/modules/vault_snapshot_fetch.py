@@ -87,6 +87,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+remarks:
+  description: The notes on skipped and doubtful snapshots. Each item has C(kind), C(text), C(advice) and C(command).
+  returned: when there is one
+  type: list
+  elements: dict
+  sample: [{kind: note, text: The age of a.snap is unknown., advice: "", command: ""}]
 path:
   description: Path to the file.
   returned: success

@@ -45,6 +45,12 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+remarks:
+  description: The notes. Each item has C(kind), C(text), C(advice) and C(command).
+  returned: when there is one
+  type: list
+  elements: dict
+  sample: [{kind: note, text: The store /backups does not exist on this host., advice: "", command: ""}]
 latest:
   description: Newest valid copy, which M(custodes.security_dr.vault_snapshot_fetch) tries first. If no copy with a
     manifest is valid, this is the newest copy without one, and C(verified) is false. V(null) if there is none.
@@ -88,7 +94,7 @@ table:
   sample: ["prod-20261124T020000Z.snap  1h 12m  47 KiB  awskms  verified"]
 stores:
   description: Summary of each store, with the snapshot count, the number of unverified snapshots, the total size in
-    bytes, warnings about missing protections, and in C(ignored) the folders and files that were not considered.
+    bytes, missing protections in C(warnings), and in C(ignored) the folders and files that were not considered.
   returned: success
   type: list
   elements: dict

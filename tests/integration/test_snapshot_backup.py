@@ -208,7 +208,7 @@ def _assert_all_valid(stores: list[Store], verified: set[tuple[str, StoredSnapsh
 @pytest.mark.both_products
 def test_every_destination_has_the_same_verified_snapshot(lab: Lab, run: BackupJob, small: VaultCluster) -> None:
     report = run.run(seal_key_id="none, it is Shamir's")
-    assert (report.result, report.problem, report.warnings) == ("success", None, [])
+    assert (report.result, report.problem, report.remarks) == ("success", None, [])
     assert report.snapshot is not None
     name, directory, bucket = report.snapshot["name"], *run.stores
     assert run.names == [[name], [name]]
@@ -260,7 +260,7 @@ class FaultyBackup:
 def failing(lab: Lab, make: BackupFactory, tmp_path_factory: pytest.TempPathFactory) -> Iterator[FaultyBackup]:
     with FaultyS3(lab.moto.endpoint) as proxy:
         run = make(tmp_path_factory.mktemp("failing"), proxy)
-        assert run.run().ok
+        assert run.run().outcome.is_success
         yield FaultyBackup(run, proxy, set())
 
 
@@ -286,7 +286,7 @@ def test_failure_of_s3_fails_the_run_and_deletes_nothing(
     proxy.fail(kind, operation, part)
     report = run.run(destinations=run.destinations(s3={"timeout": 4 if kind == "hang" else 20}))
     proxy.heal()
-    assert (report.ok, report.result) == (False, "failed")
+    assert (report.outcome.is_success, report.result) == (False, "failed")
     directory, bucket = report.destinations
     assert (directory["verified"], bucket["verified"]) == (True, False)
     assert f"s3://{BUCKET}/" in (report.problem or "")
@@ -318,9 +318,9 @@ def test_unavailable_optional_destination_is_a_warning(run: BackupJob) -> None:
     down = run.destinations(s3={"endpoint_url": "http://127.0.0.1:9", "required": False})
     report = run.run(destinations=down)
     assert (report.result, report.problem) == ("success", None)
-    assert len(report.warnings) == 1
-    assert "The optional destination" in report.warnings[0]
-    assert "127.0.0.1:9" in report.warnings[0]
+    assert len(report.remarks) == 1
+    assert "The optional destination" in report.remarks[0].text
+    assert "127.0.0.1:9" in report.remarks[0].text
     required = run.run(destinations=run.destinations(s3={"endpoint_url": "http://127.0.0.1:9"}))
     assert (required.result, required.destinations[0]["verified"]) == ("failed", True)
 
@@ -336,11 +336,11 @@ def test_full_disk_does_not_affect_the_copy_in_the_bucket(run: BackupJob, tiny: 
     assert list(tiny.iterdir()) == [filler]
 
 
-def test_warns_if_the_metrics_disk_is_full(run: BackupJob, tiny: Path) -> None:
+def test_a_full_metrics_disk_is_an_open_point(run: BackupJob, tiny: Path) -> None:
     (tiny / "fill").write_bytes(b"x" * 4 * 2**20)
     report = run.run(metrics_file=str(tiny / "x.prom"))
     assert report.result == "success"
-    assert "Cannot write the metrics of this run" in report.warnings[0]
+    assert "Cannot write the metrics of this run" in report.outcome.open_points[0].text
 
 
 # ---- Vault fails
@@ -407,11 +407,11 @@ def test_handles_the_loss_of_the_leader_during_the_download(
 
 
 def test_clock_that_went_back_deletes_nothing(run: BackupJob) -> None:
-    assert run.run().ok
+    assert run.run().outcome.is_success
     before = run.names
     report = run.run(now=lambda: datetime.now(timezone.utc) - timedelta(days=400))
     assert report.result == "success"
-    assert "are dated in the future" in report.warnings[0]
+    assert "are dated in the future" in report.remarks[0].text
     assert report.snapshot is not None
     assert run.names == [[*names, report.snapshot["name"]] for names in before]
 
@@ -492,13 +492,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores 
 import conftest  # With its caches, the first run loads botocore's data for all forks.
 s3_upload.PART = {SMALL_PART_BYTES}
 config = json.load(open(sys.argv[1]))
-assert run_job(config, {{}}).ok
+assert run_job(config, {{}}).outcome.is_success
 gc.freeze()
 for line in sys.stdin:
     began = time.monotonic()
     child = os.fork()
     if child == 0:
-        os._exit(0 if run_job(config, {{}}).ok else 1)
+        os._exit(0 if run_job(config, {{}}).outcome.is_success else 1)
     if float(line) > 0:
         time.sleep(float(line))
         os.kill(child, signal.SIGKILL)
@@ -559,7 +559,7 @@ def test_flags_the_snapshot_of_a_reinitialized_vault(run: BackupJob, disposable:
     disposable.initialize(wait_voters=False)
     before = run.names
     report = run.run(vault=_as_root(disposable))
-    assert (report.ok, report.result) == (False, "flagged")
+    assert (report.outcome.is_success, report.result) == (False, "flagged")
     assert "its Raft index is lower than before" in (report.problem or "")
     assert "it is from another cluster" in (report.problem or "")
     assert report.snapshot is not None
@@ -569,7 +569,7 @@ def test_flags_the_snapshot_of_a_reinitialized_vault(run: BackupJob, disposable:
     assert fetched.copy.entry.name == good["name"]
     assert [snapshot["name"] for snapshot in fetched.rejected] == [report.snapshot["name"]] * 2
     by_name = fetch(run.stores, Request.parse(report.snapshot["name"]), tmp_path, 1, datetime.now(timezone.utc))
-    assert "is flagged" in by_name.warnings[0]
+    assert "is flagged" in by_name.doubts[0]
     accepted = run.run(vault=_as_root(disposable), accept_flagged=True)
     assert accepted.result == "success"
-    assert run.run(vault=_as_root(disposable)).warnings == []
+    assert run.run(vault=_as_root(disposable)).remarks == []

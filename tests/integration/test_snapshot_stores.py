@@ -403,7 +403,11 @@ def test_missing_snapshot_or_bucket_is_reported(moto: Moto, bucket: str) -> None
     with pytest.raises(FileError, match=f"Cannot read {NAME} .* 404 NoSuchKey.*List the snapshots in this store"):
         content(store)
     missing_store = make_store(moto, "there-is-no-such-bucket")
-    for operation in (missing_store.list_snapshots, missing_store.warnings, lambda: missing_store.clean(timedelta(0))):
+    for operation in (
+        missing_store.list_snapshots,
+        missing_store.list_weaknesses,
+        lambda: missing_store.clean(timedelta(0)),
+    ):
         with pytest.raises(FileError, match=r"404 NoSuchBucket.*Create the bucket, or correct the bucket"):
             operation()
     assert "404 NoSuchBucket" in put_expecting_error(missing_store, SMALL)
@@ -419,7 +423,9 @@ def test_error_names_the_unreachable_endpoint(moto: Moto, bucket: str, closed_ad
 
 def test_warns_about_missing_bucket_settings(moto: Moto, bucket: str) -> None:
     warnings = "\n".join(
-        make_store(moto, bucket, vault_region=moto.region, object_lock_mode="GOVERNANCE", object_lock_days=1).warnings()
+        make_store(
+            moto, bucket, vault_region=moto.region, object_lock_mode="GOVERNANCE", object_lock_days=1
+        ).list_weaknesses()
     )
 
     for phrase in (
@@ -439,12 +445,12 @@ def test_fully_configured_bucket_has_no_warnings(moto: Moto) -> None:
     block = dict.fromkeys(("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets"), True)
     s3.put_public_access_block(Bucket=bucket, PublicAccessBlockConfiguration=block)
 
-    assert make_store(moto, bucket, vault_region="eu-north-1").warnings() == []
+    assert make_store(moto, bucket, vault_region="eu-north-1").list_weaknesses() == []
     assert [
         "one outage can affect both" in warning
-        for warning in make_store(moto, bucket, vault_region=moto.region).warnings()
+        for warning in make_store(moto, bucket, vault_region=moto.region).list_weaknesses()
     ] == [True]
-    (region_warning,) = make_store(moto, bucket, region="us-west-2").warnings()
+    (region_warning,) = make_store(moto, bucket, region="us-west-2").list_weaknesses()
     assert f"the bucket is in {moto.region}, but the region option is us-west-2" in region_warning
 
 
@@ -470,23 +476,23 @@ def test_warns_if_deleted_log_segments_stay(moto: Moto, change, missing) -> None
         rule = {"Status": "Enabled", "Filter": {"Prefix": PREFIX}, **actions, **change}
         moto.s3().put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [rule]})
     store = make_store(moto, bucket)
-    assert "lifecycle" not in str(store.warnings())
+    assert "lifecycle" not in str(store.list_weaknesses())
     store.write_file("log/notes/a", b"a")
-    warnings = str(store.warnings())
+    warnings = str(store.list_weaknesses())
     assert [name for name in (VERSIONS, MARKERS) if name in warnings] == missing
 
 
 def test_only_warns_if_bucket_checks_are_denied(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     store = make_store(moto, bucket, endpoint_url=faulty.endpoint, retries=0)
     faulty.fail("denied")
-    warnings = store.warnings()
+    warnings = store.list_weaknesses()
     assert len(warnings) == 5
     assert all("cannot check" in warning and "403 AccessDenied" in warning for warning in warnings)
 
     faulty.heal()
     faulty.fail("unavailable")
     with pytest.raises(FileError, match="503"):
-        store.warnings()
+        store.list_weaknesses()
 
 
 def test_error_names_the_object_lock_that_blocks_a_deletion(moto: Moto, bucket: str, faulty: FaultyS3) -> None:

@@ -203,7 +203,8 @@ def test_a_protection_that_the_service_does_not_report_fails_the_copy(lab: Lab) 
     put(open_store(options), SMALL)
     with pytest.raises(StoreError, match="does not report the key a/key"):
         open_store(options).check_protection(NAME)
-    assert "does not report" in open_store({**options, "on_missing_protection": "warn"}).check_protection(NAME)[0]
+    [note] = open_store({**options, "on_missing_protection": "warn"}).check_protection(NAME)
+    assert (note.kind, "does not report" in note.text) == ("note", True)
 
 
 @pytest.mark.extra
@@ -236,7 +237,7 @@ def test_an_encrypted_snapshot_is_recovered_from_the_store_that_has_the_newest(l
     for number in range(3):
         cluster.client().write("kv1/later", number=number)
         reports.append(run_job(config, {}, now=lambda: datetime.now(timezone.utc) + timedelta(seconds=5 * number - 15)))  # noqa: B023
-        assert (reports[-1].problem, reports[-1].warnings) == (None, [])
+        assert (reports[-1].problem, reports[-1].remarks) == (None, [])
     assert [one["verification_method"] for one in reports[0].destinations] == ["checksum", "read back"]
     assert [len(open_store(one).list_snapshots()) for one in (gcs, azure)] == [1, 2]
     assert (

@@ -12,7 +12,7 @@ short_description: (Internal) Record in the agent's stores which cluster the rec
 description:
   - This module is private to the collection, and can change in any release.
   - Run it as root on each host with a snapshot agent, after the kit is written.
-  - A failure is only a warning, because the backups and the kit work without the record.
+  - A failure is an open point. The run goes on, because the backups and the kit work without the record.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
