@@ -65,14 +65,14 @@
       vars:
         __vault_takeover: "{{ __vault_certificates_change.takeover }}"
 
-    - name: Show the notes about the agents and the kit
-      ansible.builtin.debug:
-        msg: "{{ __vault_takeover_result.notes }}"
-      when: lookup('custodes.security_dr._is_controller') and __vault_takeover_result.notes is truthy
+    - name: Report the notes about the agents and the kit
+      custodes.security_dr._report:
+        note: "{{ __vault_takeover_result.notes | join(' ') }}"
+      when: lookup('custodes.security_dr._is_controller')
 
-    - name: Fail if the agents or the kit were not updated
-      ansible.builtin.fail:
-        msg: >-
+    - name: Report that the agents or the kit were not updated
+      custodes.security_dr._report:
+        open_point: >-
           The nodes have their new certificates, but the backups may have stopped. {{ __vault_takeover_result.problem }}
           Fix the cause, and run the playbook again in the recovery kit.
       when: lookup('custodes.security_dr._is_controller') and __vault_takeover_result.problem is truthy

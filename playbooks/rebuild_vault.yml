@@ -192,17 +192,21 @@
           ansible.builtin.include_role:
             name: custodes.security_dr.vault_server
 
-- name: Recover the cluster
-  ansible.builtin.import_playbook: recover_vault.yml
-  when: not ansible_check_mode
-
-- name: Show the remaining work
+- name: Note the remaining work
   hosts: localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Show what the rebuild has not done
-      ansible.builtin.debug:
-        msg:
-          - THE NEW HOSTS HAVE NO BACKUP. Run protect_vault, and deploy the monitoring and the log pipeline again.
-          - "The decrypted files are in {{ __rebuild_saved.path | dirname }}/configuration-*. Delete them after the incident."
+    - name: Note what the rebuild leaves to the operator
+      custodes.security_dr._report:
+        note: "{{ item }}"
+      loop:
+        - THE NEW HOSTS HAVE NO BACKUP. Run protect_vault, and deploy the monitoring and the log pipeline again.
+        - "The decrypted files are in {{ __rebuild_saved.path | dirname }}/configuration-*. Delete them after the incident."
+
+- name: Recover the cluster
+  ansible.builtin.import_playbook: recover_vault.yml
+  when: not ansible_check_mode
+
+- name: Report the open points and the notes of check mode
+  ansible.builtin.import_playbook: plays/_end_job.yml

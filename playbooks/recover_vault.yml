@@ -42,7 +42,7 @@
     - name: Choose the store in a recovery kit
       ansible.builtin.import_tasks: tasks/kit_store.yml
       vars:
-        # Step 1 does that, and keeps the warnings for the result.
+        # Step 1 does that, and asks about an old kit.
         __kit_store_checks_kit: false
 
     - name: Find the active site

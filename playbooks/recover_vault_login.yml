@@ -31,6 +31,23 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     ansible_pipelining: true
     __vault_login_url: "{{ vault_login_url | default(__vault_pod_route.url) | default(lookup('custodes.security_dr._vault_default', 'url')) }}"
+  module_defaults:
+    custodes.security_dr.vault_health_info: &connection
+      url: "{{ __vault_login_url }}"
+      ca_cert: >-
+        {{ vault_recovery_ca_cert | default(lookup('custodes.security_dr._vault_default', 'ca_cert'))
+        | custodes.security_dr.controller_path | default(omit, true) }}
+      tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
+      resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
+      cert_auth_public_key: >-
+        {{ vault_recovery_auth.cert_auth_public_key | default(lookup('custodes.security_dr._vault_default', 'cert_auth_public_key'), true)
+        | custodes.security_dr.controller_path | default(omit, true) }}
+      cert_auth_private_key: >-
+        {{ vault_recovery_auth.cert_auth_private_key | default(lookup('custodes.security_dr._vault_default', 'cert_auth_private_key'), true)
+        | custodes.security_dr.controller_path | default(omit, true) }}
+      kubernetes: "{{ __vault_pod_route.kubernetes | default(omit) }}"
+      namespace: ""
+    custodes.security_dr.vault_recovery_login: *connection
   tasks:
     - name: Find the pods
       ansible.builtin.import_tasks: tasks/find_pods.yml
@@ -44,29 +61,22 @@
         msg: "Cannot create a login: set VAULT_ADDR or vault_login_url, and either vault_login_role or vault_login_policies. Nothing was changed."
       when: __vault_login_url | length == 0 or (vault_login_role is defined) == (vault_login_policies is defined)
 
-    - name: Prompt for the key shares
-      custodes.security_dr.secret_prompt:
-        prompt: Enter the key shares that were valid when the snapshot was taken, separated by spaces, or paste the output of operator init
-      no_log: true
-      register: __vault_login_prompt
+    - name: Ask for the key shares
       when: not ansible_check_mode and vault_recovery_key_shares | default(vault_key_shares) | default([], true) | length == 0
+      block:
+        - name: Read the key threshold
+          custodes.security_dr.vault_health_info:
+          register: __vault_login_health
+
+        - name: Prompt for the key shares
+          custodes.security_dr.secret_prompt:
+            prompt: The new login needs the key shares that were valid when the snapshot was taken.
+            key_threshold: "{{ __vault_login_health.seal.threshold }}"
+          no_log: true
+          register: __vault_login_prompt
 
     - name: Create the credential with a temporary root token
       custodes.security_dr.vault_recovery_login:
-        url: "{{ __vault_login_url }}"
-        ca_cert: >-
-          {{ vault_recovery_ca_cert | default(lookup('custodes.security_dr._vault_default', 'ca_cert'))
-          | custodes.security_dr.controller_path | default(omit, true) }}
-        tls_server_name: "{{ vault_recovery_tls_server_name | default(omit, true) }}"
-        resolve: "{{ vault_recovery_resolve | default(omit, true) }}"
-        cert_auth_public_key: >-
-          {{ vault_recovery_auth.cert_auth_public_key | default(lookup('custodes.security_dr._vault_default', 'cert_auth_public_key'), true)
-          | custodes.security_dr.controller_path | default(omit, true) }}
-        cert_auth_private_key: >-
-          {{ vault_recovery_auth.cert_auth_private_key | default(lookup('custodes.security_dr._vault_default', 'cert_auth_private_key'), true)
-          | custodes.security_dr.controller_path | default(omit, true) }}
-        kubernetes: "{{ __vault_pod_route.kubernetes | default(omit) }}"
-        namespace: ""
         key_shares: >-
           {{ vault_recovery_key_shares | default(vault_key_shares) | default([]) | custodes.security_dr.key_shares('vault_recovery_key_shares')
           or __vault_login_prompt.user_input | default('') | custodes.security_dr.key_shares('the answer') }}

@@ -42,7 +42,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import (
     Reader,
-    get_start_warnings,
     list_role_variables,
 )
 
@@ -73,7 +72,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             options["kubernetes"] = pods(options["kubernetes"] or {}, reader.get("vault_kubernetes") or "")
         if options.get("rpo") == "":
             options["rpo"] = None
-        return [{**options, "variable_warnings": get_start_warnings(variables)}]
+        return [options]
 
 
 def _list_options() -> list[str]:

@@ -90,6 +90,13 @@ migration:
   returned: success
   type: bool
   sample: false
+remarks:
+  description: Notes, such as a request to join that has failed. Each has C(kind), C(text), C(advice) and C(command).
+  returned: if there is a note
+  type: list
+  elements: dict
+  version_added: 2.0.0
+  sample: [{kind: note, text: "Cannot join https://vault-2:8200 through the API: timed out.", advice: "", command: ""}]
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.durations import SECONDS
@@ -127,7 +134,7 @@ def main() -> None:
                 options["leader_url"],
                 options["key_shares"],
                 options["wait_timeout"],
-                module.warn,
+                module.report,
                 options["migrate"],
                 options["reset"],
             )

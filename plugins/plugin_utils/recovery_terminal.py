@@ -5,27 +5,25 @@
 
 from __future__ import annotations
 
-from functools import cache, partial
+from functools import partial
 
 from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Question
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import collect_shares
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.progress import TaskProgress
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 
 
-def open_terminal(progress: TaskProgress) -> Terminal:
+def open_terminal(progress: TaskProgress, consent: Consent) -> Terminal:
     """Return the terminal for one task."""
-
-    @cache
-    def warn(message: str) -> None:
-        # Since 2.19, Ansible would show a warning only at the end of the task, after the question that it concerns.
-        Display().display(f"[WARNING]: {message}", color="bright purple", stderr=True)
-
     return Terminal(
         say=Display().display,
-        warn=warn,
+        report=run_state.report,
+        end_job=run_state.end_job,
+        consent=consent,
         highlight=Display().display,
         is_verbose=bool(Display().verbosity),
         ask=_ask,
@@ -37,7 +35,8 @@ def open_terminal(progress: TaskProgress) -> Terminal:
 def _ask(question: Question) -> str | None:
     text, choices = question["text"], question["choices"]
     if "key_threshold" in question:
-        return "\n".join(collect_shares(partial(ask, is_secret=True), text, question["key_threshold"]))
+        shares = collect_shares(partial(ask, is_secret=True), text, question["key_threshold"], question["are_right"])
+        return "\n".join(shares)
     while (answer := ask(text, question["is_secret"])) is not None:
         if not choices:
             return answer.strip()

@@ -23,14 +23,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.ra
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.server_log import search_log
 
 from .playbook import Finished, Origin
-from .recovery_settings import change_settings
+from .recovery_settings import change_settings, make_terminal
 
 
 class Killed(BaseException):
@@ -68,7 +67,7 @@ class Recovery:
 
     Attributes:
         variables: the inventory's variables, by host.
-        typed: the operator's answers, by the name of the question.
+        typed: the operator's answers, by the name of the question. ``risks`` answers the question about risks.
     """
 
     settings: Settings
@@ -122,7 +121,7 @@ class Recovery:
         self._run, self._commands = None, []
         try:
             with mock.patch.object(BaseStep, "perform", _with_hooks(before or {}, after or {})):
-                result = self._advance(settings, Terminal(lines.append, lines.append, ask=self._type), check)
+                result = self._advance(settings, make_terminal(lines.append, self._type, self._confirm), check)
         except CustodesError as error:
             result = {"failed": True, "msg": str(error)}
         except Killed:
@@ -137,6 +136,9 @@ class Recovery:
 
     def _type(self, question):
         return self.typed.get(question["name"])
+
+    def _confirm(self, _question):
+        return self.typed.get("risks")
 
     def _outcome(self, status, output, settings):
         failure = self._run and self._run.failure
@@ -175,7 +177,7 @@ class Recovery:
                 return {"error": f"The command failed with status {status}"} if status else {}
             if name == "inspect":
                 own = {"lock_path": host["vault_recovery_lock_path"], "data_path": "/", "service": None}
-                return inspect_node({**options, **own}, lambda _command: (127, ""), terminal.warn, not check)
+                return inspect_node({**options, **own}, lambda _command: (127, ""), terminal.report, not check)
             if name == "check_backup":
                 return {"has_agent": False}
             if name == "query":

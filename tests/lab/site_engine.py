@@ -27,7 +27,6 @@ from ansible_collections.custodes.security_dr.plugins.action.internal.vault_reco
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.playbooks import playbook_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.step import BaseStep
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.options import parse_stores
@@ -35,6 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.stores.
 from .estate import SECRET
 from .playbook import Finished
 from .recovery import Killed
+from .recovery_settings import make_terminal
 from .site_hosts import Connection, RecoveryRequest, SiteRequest
 from .sites import KIT_PASSWORD
 
@@ -166,7 +166,7 @@ class _Run:
         return Finished(2 if result.get("failed") else 0, "\n".join([*self._lines, result.get("msg", "")]), directory)
 
     def _advance(self):
-        failover, terminal = self._failover, Terminal(self._say, self._say, ask=self._confirm)
+        failover, terminal = self._failover, make_terminal(self._say, confirm=self._confirm)
         options = _StepAction(failover.vault_store)._add_common_store(self._options)
         settings = vault_recovery_step.read_settings(options, self._controller.variables)
         context = opening.start(settings, terminal, failover.check)
@@ -181,9 +181,9 @@ class _Run:
         return result
 
     def _confirm(self, question):
-        assert question["name"] == "confirmation", question
+        assert "the active site" in question, question
         self._failover.on_prompt()
-        return f"site-{self._failover.to}"
+        return "yes"
 
     def _answer(self, operation):
         """Do what the role's on_sites.yml and on_hosts.yml do."""

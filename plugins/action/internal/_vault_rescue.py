@@ -46,7 +46,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.sandbox
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login import auth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.key_shares import parse_key_shares
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import restore_input
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import restore_input, run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, is_controller
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import (
@@ -85,7 +85,7 @@ class ActionModule(Action):
         paths, dest = _read_wish(variables)
         node, settings = _read_node(task_vars, variables), _read_settings(variables)
         work = stack.enter_context(workspace(node.directory))
-        context, wanted = download_state(settings, work, Terminal(Display().display, Display().warning))
+        context, wanted = download_state(settings, work, Terminal(Display().display, run_state.report))
         node, login = _ask_access(node, variables)
         secrets += [node.key_shares, node.seal_credentials, node.restored_secret_id, *list_login_secrets(login)]
 
@@ -95,7 +95,7 @@ class ActionModule(Action):
                 return replace(options, vault_binary=find_program(options.vault_binary))
             kit = find_kit(task_vars.get("ansible_inventory_sources", ()))
             saved = recall_servers(kit) if kit else SavedServers()
-            program = provide_program(saved, wanted.manifest or {}, settings.stores, work, context.warn)
+            program = provide_program(saved, wanted.manifest or {}, settings.stores, work, context.note)
             return replace(options, vault_binary=program)
 
         # Only the open state shows whether a comma separates two paths or belongs to a name.

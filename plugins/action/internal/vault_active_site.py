@@ -14,6 +14,7 @@ from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.filter.controller_path import controller_path
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.environment import read_option
@@ -21,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nod
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.nodes.health import NodeHealth
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.active import find_active_site
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 
@@ -49,13 +51,12 @@ class ActionModule(Action):
         outputs = {answer["item"]: str(answer.get("stdout") or "") for answer in args["answers"]}
         read_nodes = partial(_read_nodes, (task_vars or {})["hostvars"])
         try:
-            sites, warnings = find_active_site(
+            sites, notes = find_active_site(
                 hosts, outputs, chosen, strict=args["strict"], alone=args["alone"], read_nodes=read_nodes
             )
         except CustodesError as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
-        for warning in warnings:
-            Display().warning(warning)
+        run_state.report(*notes)
         Display().display(f"Site {sites['active'].upper()} is active: {', '.join(sites['hosts'])}")
         return {"changed": False, "sites": sites}
 
@@ -72,5 +73,5 @@ def _read_nodes(hostvars: Mapping[str, Any], hosts: Sequence[str]) -> dict[str, 
         clients = [VaultClient(Connection.from_options(options, url)) for url in urls.values()]
         return dict(zip(urls, read_cluster(clients).nodes))
     except (CustodesError, ValueError) as error:
-        Display().warning(f"Cannot compare the data of the sites: {error}")
+        run_state.report(Note(f"Cannot compare the data of the sites: {error}"))
         return {}

@@ -20,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses
     has_credentials,
     normalize_address,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import custom_playbook
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import cluster_lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import (
@@ -28,6 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.builder import RunResult
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.files import write_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.record import FAILED, RECOVERED
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]
@@ -86,12 +88,10 @@ class ActionModule(Action):
                 return recovery.start(options["nodes"], now, options["lock_id"] or "")
             if options["state"] == "locked":
                 lock_args = [options[name] for name in ("holder", "nodes", "locks", "store", "force_unlock")]
-                return {"changed": writes, **cluster_lock.lock_cluster(*lock_args, writes=writes)}
+                return _report({"changed": writes, **cluster_lock.lock_cluster(*lock_args, writes=writes)})
             if options["state"] == "unlocked":
-                return {
-                    "changed": writes,
-                    **cluster_lock.unlock_cluster(options["holder"], options["store"], writes=writes),
-                }
+                unlocked = cluster_lock.unlock_cluster(options["holder"], options["store"], writes=writes)
+                return _report({"changed": writes, **unlocked})
             if options["state"] == "step":
                 return recovery.step(options["step"], options["detail"], options["facts"], now)
             if options["state"] == "discarded":
@@ -101,6 +101,13 @@ class ActionModule(Action):
             names = ("objective", "rpo_objective", "problem", "failed_task", "versions")
             details: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
             result = recovery.end(RunResult(status, **details), now, options["logs"], options["require_canaries"])
-            return write_metrics(options["metrics_file"], result, now) if writes else result
+            return _report(write_metrics(options["metrics_file"], result, now) if writes else result)
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": Redactor(options).text(str(error)), "error_type": type(error).__name__}
+
+
+def _report(result: dict[str, Any]) -> dict[str, Any]:
+    """Return the result, after adding its problems with a lock or a file to the notes of the run."""
+    problems = [result.get("problem"), *result.get("unwritten", ())]
+    run_state.report(*(Note(problem) for problem in problems if problem))
+    return result

@@ -13,10 +13,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.internal import hidden_command
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import early_packages
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import early_packages, run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.rebuild_host import RebuildHost
@@ -82,7 +82,7 @@ class ActionModule(hidden_command.ActionModule, BundleAction):
             answer["error"] = explain(result, host)
             answer["host_unreachable"] = bool(result.get("unreachable"))
             target = self._task.delegate_to or (task_vars or {}).get("inventory_hostname")
-            Display().warning(f"The operation '{name}' FAILED on {target}: {answer['error']}")
+            run_state.report(Note(f"The operation '{name}' failed: {answer['error']}"), host=str(target))
         changed = bool(result.get("changed")) and "error" not in answer and not self._task.check_mode
         return {**answer, "failed": False, "changed": changed}
 

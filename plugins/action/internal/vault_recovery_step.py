@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any
 from ansible.errors import AnsibleError
 from ansible.module_utils.basic import missing_required_lib
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_kit_info import read_kit_hosts
 from ansible_collections.custodes.security_dr.plugins.filter.controller_connection import controller_connection
 from ansible_collections.custodes.security_dr.plugins.filter.controller_kubeconfig import controller_kubeconfig
@@ -28,6 +27,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.r
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.hiding.secret_values import clean_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import PODS_SPEC, register_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.addresses import normalize_address
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.backup.recovery_kit import drop_backup_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import LATEST
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.sources import (
@@ -68,6 +68,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sit
     get_all_hosts,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.locked_kit import find_edition, read_former_records
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest
@@ -133,7 +134,8 @@ class ActionModule(Action):
             _register_secrets(settings)
             allow_ssh(task_vars, settings.list_node_hosts())
             with showing_progress(self._task.name) as progress:
-                context = self._open(settings, open_terminal(progress), previous, task_vars or {})
+                terminal = open_terminal(progress, self.open_consent(task_vars or {}))
+                context = self._open(settings, terminal, previous, task_vars or {})
                 try:
                     result = procedures.advance(context, through, to_plain(args["answers"]))
                 finally:
@@ -167,7 +169,7 @@ class ActionModule(Action):
             read_kit_hosts=read_kit_hosts,
             find_edition=partial(find_edition, variables),
             read_former_records=partial(read_former_records, variables),
-            ask_takeover_keys=lambda: self._open_kit(variables).ask_takeover_keys(context.warn),
+            ask_takeover_keys=lambda: self._open_kit(variables).ask_takeover_keys(lambda text: context.say([text])),
         )
         context.decrypt = lambda content: self._open_kit(variables, str(kit)).decrypt(content)
         context.parse = parse_manifest
@@ -200,7 +202,7 @@ class ActionModule(Action):
         try:
             return [_convert_store(store) for store in self._read_stores(name)]
         except (AnsibleError, CustodesError, ValueError) as error:
-            Display().warning(f"This recovery ignores {name}, which is invalid ({type(error).__name__}).")
+            run_state.report(Note(f"This recovery ignores {name}, which is invalid ({type(error).__name__})."))
             return []
 
     def _apply_environment(self) -> None:

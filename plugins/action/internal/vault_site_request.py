@@ -11,17 +11,17 @@ from pathlib import Path, PurePosixPath
 from typing import Any
 
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.action.internal import vault_recovery_request
 from ansible_collections.custodes.security_dr.plugins.action.internal.vault_recovery_step import read_settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import (
     hide_secrets,
     make_connection,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.history import LoginHistory
-from ansible_collections.custodes.security_dr.plugins.plugin_utils import transfers
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state, transfers
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ssh_hosts import allow_ssh
 
@@ -54,7 +54,7 @@ class ActionModule(vault_recovery_request.ActionModule):
         answer = {key: value for key, value in result.items() if key not in ignored and not key.startswith("_")}
         if result.get("failed") or result.get("unreachable"):
             answer["error"] = vault_recovery_request.explain(result, {})
-            Display().warning(f"{operation['host']}: {answer['error']}")
+            run_state.report(Note(answer["error"]), host=operation["host"])
         name = ", ".join(operation["options"]["actions"])
         return {**answer, "item": {**operation, "name": name}, "failed": False, "changed": bool(result.get("changed"))}
 

@@ -55,9 +55,12 @@ class Survey:
         url = self._client.connection.url
         return list_entries(lambda name, query: self._request("GET", name, params=query), path, url)
 
-    def mounts(self) -> list[dict[str, Any]]:
-        """Return all secrets engines and auth methods, each with its full ``path``."""
-        tables = {"": self.read("sys/mounts"), "auth/": self.read("sys/auth")}
+    def mounts(self, namespace: str = "") -> list[dict[str, Any]]:
+        """Return all secrets engines and auth methods, each with its full ``path``. A `namespace` ends with a slash."""
+        tables = {
+            namespace: self.read(f"{namespace}sys/mounts"),
+            f"{namespace}auth/": self.read(f"{namespace}sys/auth"),
+        }
         return [
             {**mount, "type": mount.get("type") or "", "path": prefix + path}
             for prefix, table in tables.items()

@@ -13,7 +13,7 @@ version_added: 1.1.0
 description:
   - Chooses the newest site record of the hosts in the inventory groups C(vault) (site A) and C(vault_site_b) (site B).
     Without any record, site A is active.
-  - Warns if a server is running on a host where it must stay stopped.
+  - Adds a note if a server is running on a host where it must stay stopped.
   - The module runs in the ansible-playbook process and does not connect to any host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -37,7 +37,7 @@ options:
     type: str
   strict:
     description:
-      - Fails instead of warning if a failover is unfinished, or if no host of the standby site answers.
+      - Fails instead of adding a note if a failover is unfinished, or if no host of the standby site answers.
       - Has no effect with O(site).
     type: bool
     default: false

@@ -126,7 +126,7 @@ def main() -> None:
         options = module.params
         server = find_server(read_main_pid(module.run_program, options["service"]), options["port"])
         directories = options["create_directories"], options["directory_prefixes"]
-        return inspect_server(server, options["snapshot"], *directories, not module.check_mode, module.warn)
+        return inspect_server(server, options["snapshot"], *directories, not module.check_mode, module.report)
 
     module.run(action)
 

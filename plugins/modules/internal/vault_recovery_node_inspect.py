@@ -136,7 +136,7 @@ def main() -> None:
         vault=False,
     )
 
-    module.run(lambda: inspect_node(module.params, module.run_program, module.warn, not module.check_mode))
+    module.run(lambda: inspect_node(module.params, module.run_program, module.report, not module.check_mode))
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Holds the lock that prevents a second recovery. Records each step with its time, so that a later run can resume an
     interrupted run. Writes the recovery record as JSON, as Markdown and as a self-contained HTML page.
-  - Each of these files has mode 0600. If the page cannot be written, the task issues a warning but does not fail.
+  - Each of these files has mode 0600. If the page cannot be written, the task adds a note but does not fail.
   - The action always runs on the controller, in the ansible-playbook process.
   - The lock belongs to the ansible-playbook process. It is released when that process exits, even if the process is
     killed.
@@ -143,7 +143,7 @@ options:
   metrics_file:
     description:
       - File for the node_exporter textfile collector, with the end time and the result of the recovery. Used if
-        O(state=finished) or O(state=failed). If the file cannot be written, the module only warns.
+        O(state=finished) or O(state=failed). If the file cannot be written, the module only adds a note.
     type: path
   versions:
     description:

@@ -13,7 +13,7 @@ version_added: 1.1.0
 description:
   - Used by the roles C(vault_recovery) and C(vault_quorum) for the requests of
     M(custodes.security_dr.vault_recovery_step).
-  - The task does not fail. It shows the problem as a warning and returns it, and
+  - The task does not fail. It reports the problem as a note and returns it, and
     the recovery decides whether it can continue.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

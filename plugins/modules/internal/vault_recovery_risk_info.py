@@ -66,7 +66,7 @@ risks:
   returned: success
   type: list
   elements: dict
-  sample: [{kind: namespaces, message: "Namespaces with their own seal: 1.", stops: false}]
+  sample: [{kind: note, message: "Namespaces with their own seal: 1.", stops: false}]
 notes:
   description: Messages of the risks that do not stop the recovery.
   returned: success
@@ -82,9 +82,14 @@ problem:
 
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import STOPPING_RISKS
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.risks import assess, summarize
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent, Risk, RiskError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.risks import (
+    assess,
+    describe_finding,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+
+_RISKS = ["audit", "seal_key", "key_shares", "leases", "clock", "addresses", "plugins"]
 
 
 def main() -> None:
@@ -95,7 +100,7 @@ def main() -> None:
             "nodes": {"type": "list", "elements": "str", "required": True},
             "node_checks": {"type": "list", "elements": "dict", "default": []},
             "key_shares": {"type": "list", "elements": "str", "default": [], "no_log": True},
-            "accept": {"type": "list", "elements": "str", "choices": list(STOPPING_RISKS), "default": []},
+            "accept": {"type": "list", "elements": "str", "choices": _RISKS, "default": []},
             "restored": {"type": "bool", "default": False},
         },
         login=False,
@@ -104,8 +109,15 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         nodes = [VaultClient(module.connection(url)) for url in options["nodes"]]
-        risks = assess(options["snapshot"], nodes, options["node_checks"], options["key_shares"], options["restored"])
-        return {"changed": False, **summarize(risks, options["accept"])}
+        found = assess(options["snapshot"], nodes, options["node_checks"], options["key_shares"], options["restored"])
+        stopping = [one for one in found if isinstance(one, Risk) and one.name not in options["accept"]]
+        problem = ""
+        try:
+            Consent().require(*stopping)
+        except RiskError as error:
+            problem = str(error)
+        notes = [one.text for one in found if one not in stopping]
+        return {"changed": False, "risks": list(map(describe_finding, found)), "notes": notes, "problem": problem}
 
     module.run(action)
 

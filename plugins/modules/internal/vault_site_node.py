@@ -149,7 +149,7 @@ def main() -> None:
         vault=False,
     )
 
-    module.run(lambda: SiteNode(module.params, module.run_program, not module.check_mode, module.warn).perform())
+    module.run(lambda: SiteNode(module.params, module.run_program, not module.check_mode, module.report).perform())
 
 
 if __name__ == "__main__":

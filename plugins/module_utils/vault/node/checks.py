@@ -26,6 +26,7 @@ from ...base.errors import FileError, RecoveryError, VaultConfigError
 from ...base.times import seconds_until
 from ...base.untrusted import DataError, check_types, sanitize
 from ...net import http_api, transport
+from ...report.model import Note, Remark
 from ..snapshot.chosen import ChosenSnapshot
 from ..snapshot.manifest import Manifest, known_dependencies
 from ..snapshot.passport import get_passport
@@ -59,7 +60,7 @@ def inspect_server(
     create_directories: Sequence[str],
     prefixes: Sequence[str],
     writes: bool,
-    warn: Callable[[str], None],
+    report: Callable[[Remark], None],
 ) -> dict[str, Any]:
     """Create the confirmed audit log directories, and return the result of the module vault_recovery_node_check."""
     dependencies = known_dependencies(snapshot.get("manifest") or Manifest())
@@ -70,12 +71,14 @@ def inspect_server(
         try:
             create_directory(directory, server)
         except FileError as error:
-            warn(str(error))
+            report(Note(str(error)))
             created.remove(directory)
         missing.remove(directory)
     result = check_node(server, get_passport(snapshot)["seal_type"], dependencies)
     if config_problem := result.pop("config_problem"):
-        warn(f"{sanitize(config_problem, str)} The plugins, the seal key and the audit stanzas were not checked.")
+        report(
+            Note(f"{sanitize(config_problem, str)} The plugins, the seal key and the audit stanzas were not checked.")
+        )
     sufficient = [directory for directory in missing if not _is_read_only(directory, server)]
     return {"changed": bool(created), "creatable_directories": sufficient, **result}
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ...base.errors import RecoveryError
+from ...report.model import Remark
 from .agent.status import find_agent
 from .checks import inspect_server
 from .lock import lock_node
@@ -21,7 +22,7 @@ from .server.process import find_data_directory, find_server, read_main_pid
 def inspect_node(
     options: Mapping[str, Any],
     run: Callable[[Sequence[str]], tuple[int, str]],
-    warn: Callable[[str], None],
+    report: Callable[[Remark], None],
     writes: bool,
 ) -> dict[str, Any]:
     """Return the result of the module vault_recovery_node_inspect, which documents the options."""
@@ -37,7 +38,7 @@ def inspect_node(
     try:
         if server and not lock["other_holder"]:
             directories = options["create_directories"], options["directory_prefixes"]
-            checks = inspect_server(server, options["snapshot"], *directories, writes, warn)
+            checks = inspect_server(server, options["snapshot"], *directories, writes, report)
     except RecoveryError as error:
         checks = {"msg": str(error)}
     return {

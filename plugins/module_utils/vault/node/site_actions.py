@@ -20,6 +20,7 @@ from ...base.disk.paths import make_directory
 from ...base.errors import FileError, RecoveryError, VaultConfigError
 from ...net.addresses import resolve_name
 from ...net.ports import probe_ports
+from ...report.model import Note, Remark
 from ...vault_api.configuration import Configuration
 from ...vault_api.sites.record import SiteRecord, read_site, write_site
 from . import export, firewall
@@ -48,8 +49,8 @@ _STOP_SECONDS, _OPEN_SECONDS, _PROBE_SECONDS = 60.0, 10.0, 1.0
 class SiteNode:
     """A host. Each action is a method, which returns whether it has changed the host, and may add to `result`."""
 
-    def __init__(self, options: Mapping[str, Any], run: Run, writes: bool, warn: Callable[[str], None]) -> None:
-        self.options, self.run, self.writes, self.warn = options, run, writes, warn
+    def __init__(self, options: Mapping[str, Any], run: Run, writes: bool, report: Callable[[Remark], None]) -> None:
+        self.options, self.run, self.writes, self.report = options, run, writes, report
         self.result: dict[str, Any] = {}
         known: SiteRecord = {**(read_site() or {}), **options["record"]}
         names = [
@@ -139,7 +140,7 @@ class SiteNode:
         try:
             config = read_configuration(server)
         except VaultConfigError as error:
-            self.warn(f"{error} The setting node_id is unknown.")
+            self.report(Note(f"{error} The setting node_id is unknown."))
         return read_identity(server, config).node_id or read_generated_id(str(self.data_path))
 
     def record(self) -> bool:

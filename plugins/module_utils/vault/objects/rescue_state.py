@@ -39,8 +39,8 @@ def download_state(settings: Settings, work: Path, terminal: Terminal) -> tuple[
     context.say([f"Downloading the snapshot {settings.snapshot}."])
     wanted = find_snapshot(context)
     context.state["chosen"] = wanted.to_dict()
-    for warning in filter(None, (*map(str, wanted.list_remarks()), wanted.tampering, wanted.rekey)):
-        context.warn(warning)
+    for text in filter(None, (*map(str, wanted.list_remarks()), wanted.tampering, wanted.rekey)):
+        context.note(text)
     return context, wanted
 
 
@@ -79,7 +79,7 @@ class Opener:
             except RestoredNodeError as error:
                 if not shares:
                     raise
-                context.warn(str(error))
+                context.note(str(error))
             # The node has left its data there, and may have consumed the file.
             remove_directory(make_downloads(context))
             wanted = find_snapshot(context)
@@ -94,7 +94,7 @@ class Opener:
             if not source.for_node:
                 return source
         except UnknownFormatError as error:
-            self.context.warn(f"Only a server can read {found.title}: {error}.")
+            self.context.note(f"Only a server can read {found.title}: {error}.")
         try:
             node = _without_kms(self.equip(self.node))
         except RestoredNodeError as error:

@@ -13,6 +13,7 @@ from typing import Any
 
 from ...base.disk.paths import make_directory
 from ...base.errors import CustodesError, RestoredNodeError
+from ...report.model import Remark
 from ...vault_api.own_objects import CANARY
 from ..catalog.fetch import FetchResult
 from ..catalog.proven import ESCROW, SHARES
@@ -43,17 +44,17 @@ def check_controller(request: Request, record: Mapping[str, Any]) -> dict[str, s
 
 
 def _read(request: Request, work: Path, *, has_keys: bool) -> Check:
-    warnings: list[str] = []
+    remarks: list[Remark] = []
     settings = replace(request.recovery, snapshot=LATEST, procedure=RestoreOptions(seal_lost=True))
-    context, wanted = download_state(settings, work, Terminal(lambda _line: None, warnings.append))
+    context, wanted = download_state(settings, work, Terminal(lambda _line: None, remarks.append))
     downloaded = f"It has downloaded the snapshot from {wanted.copy.store.label}."
     if not has_keys:
         return Check(NOT_TESTED, f"{downloaded} A secret needs the right key shares, and with auto-unseal an escrow.")
-    warnings.clear()
+    remarks.clear()
     try:
         path = _find_canary(request, context, wanted)
     except RestoredNodeError:
-        return Check(NOT_TESTED, " ".join([downloaded, *warnings]))
+        return Check(NOT_TESTED, " ".join([downloaded, *map(str, remarks)]))
     if not path:
         return Check(NOT_TESTED, f"{downloaded} The key shares open it, but no KV mount has a secret.")
     return Check(PROVEN, f"{downloaded} The key shares have opened {path} without a server.")

@@ -67,7 +67,7 @@ def _request_survey(context: Context) -> list[Operation]:
     try:
         servers = _read_servers(context).servers
     except CustodesError as error:
-        context.warn(f"This recovery needs running servers, because it cannot build them. {error}")
+        context.note(f"This recovery needs running servers, because it cannot build them. {error}")
         return []
     if servers and survey.may_be_blank(context.settings):
         return survey.request_survey(context.settings, servers, context.inventory.hostvars)
@@ -80,7 +80,7 @@ def _note_survey(context: Context) -> None:
         context.settings = survey.accept_hosts(context.settings, rebuild, context.answers, context.inventory.hostvars)
         context.journal.put(rebuild)
     elif stopped := survey.list_stopped(context.settings, context.answers):
-        context.warn(
+        context.note(
             f"{' '.join(stopped)} If that is your cluster, start its servers. To make a host blank instead, move its "
             "data aside."
         )
@@ -136,7 +136,7 @@ def _survey_namespace(context: Context) -> None:
     try:
         saved = read_namespace(kit) if kit else None
     except CustodesError as error:
-        context.warn(f"This recovery needs running pods, and does not start the backups. {error}")
+        context.note(f"This recovery needs running pods, and does not start the backups. {error}")
         return
     if not (kit and saved):
         return
@@ -144,7 +144,7 @@ def _survey_namespace(context: Context) -> None:
     context.journal.put(pods)
     if pods.lost_context:
         current = context.settings.kubernetes["context"]
-        context.warn(f"The kubeconfig lacks the kit's context {pods.lost_context}, so this run uses {current}.")
+        context.note(f"The kubeconfig lacks the kit's context {pods.lost_context}, so this run uses {current}.")
 
 
 def _identify_kit(context: Context) -> None:

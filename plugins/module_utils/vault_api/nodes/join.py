@@ -17,6 +17,7 @@ from ...base.disk.files import read_regular
 from ...base.errors import VaultConfigError, VaultError, VaultUnreachableError
 from ...base.text_files import decode_certificates
 from ...base.untrusted import MAX_BYTES
+from ...report.model import Note, Remark
 from ..client import VaultClient
 from ..failures import MAX_WAIT
 from .operator import is_initialized, unseal, wait_initialized
@@ -82,13 +83,13 @@ def join_and_unseal(
     leader_url: str | None,
     key_shares: Sequence[str],
     timeout: float,
-    warn: Callable[[str], None],
+    report: Callable[[Remark], None],
     migrate: bool = False,
     reset: bool = False,
 ) -> dict[str, Any]:
     """Unseal a node, which first joins the leader if it is empty. Return its seal status. Raises VaultError."""
     for problem in join_empty_nodes(client.for_node(leader_url), [client], timeout) if leader_url else ():
-        warn(problem)
+        report(Note(problem))
     wait_initialized(client, timeout)
     try:
         return unseal(client, key_shares, migrate, reset)

@@ -11,6 +11,7 @@ from typing import Any, TypedDict
 
 from ...base.errors import ConfigError, FileError
 from ...base.untrusted import load_json
+from ...report.model import Note
 from ..nodes.health import NodeHealth
 from .copies import list_indexes, recommend_copy
 from .record import (
@@ -62,14 +63,14 @@ def find_active_site(
     strict: bool = False,
     alone: bool = False,
     read_nodes: Callable[[Sequence[str]], Mapping[str, NodeHealth]] = lambda _hosts: {},
-) -> tuple[Sites, list[str]]:
-    """Return the sites and the warnings.
+) -> tuple[Sites, list[Note]]:
+    """Return the sites, and a note for each doubt.
 
     Args:
         hosts: the hosts of the sites ``a`` and ``b``.
         outputs: the output of each host that has answered.
         chosen: the site that the operator declares active.
-        strict: whether a doubt is an error instead of a warning.
+        strict: whether a doubt is an error instead of a note.
         alone: whether the playbook gives the active site a new Raft history, which the other site cannot follow.
         read_nodes: returns the state of the nodes on these hosts. Only a refusal needs it.
 
@@ -83,7 +84,7 @@ def find_active_site(
         )
     answers = {host: answer for host, output in outputs.items() if (answer := _ANSWER.search(output))}
     running = [host for host, answer in answers.items() if _RUNNING & set(answer[1].split())]
-    records, warnings = _read_records({host: answer[2] for host, answer in answers.items()})
+    records, doubts = _read_records({host: answer[2] for host, answer in answers.items()})
     record = choose_newest(records.values())
     active = chosen or record["active"]
     standby = get_other(active)
@@ -93,7 +94,7 @@ def find_active_site(
                 f"Cannot tell which site is active: {doubt} Nothing was changed. If you know that site "
                 f"{active.upper()} is active, run this again with -e vault_active_site={active}."
             )
-        warnings.append(f"Assuming that site {active.upper()} is active, but {doubt}")
+        doubts.append(f"Assuming that site {active.upper()} is active, but {doubt}")
     if alone and (names := ", ".join(host for host in hosts[standby] if host in running)):
         # A follower may have applied writes that the recovered site lacks, so it must not stay in the cluster.
         has_copy = record.get("follows") and not record["outdated"]
@@ -105,14 +106,14 @@ def find_active_site(
             "non-voters in vault_quorum_lost. Afterward, move their data aside, and run deploy_vault to join them."
         )
     if active != record["active"] and any(records.values()):
-        warnings.append(f"Acting on site {active.upper()}, although the newest record names site {standby.upper()}.")
+        doubts.append(f"Acting on site {active.upper()}, although the newest record names site {standby.upper()}.")
     if returned := ", ".join(
         host
         for site, names in hosts.items()
         for host in names
         if host in running and "follows" in record and must_stay_stopped(record, site, host)
     ):
-        warnings.append(
+        doubts.append(
             f"The server is running on {returned}, where it must stay stopped. It may accept writes that the active "
             f"site never gets. Run {PLAYBOOKS[record['active']]} again to stop it."
         )
@@ -126,7 +127,7 @@ def find_active_site(
         running=running,
         deployed=[host for host, answer in answers.items() if "deployed" in answer[1].split()],
     )
-    return sites, warnings
+    return sites, list(map(Note, doubts))
 
 
 def _advise(own: Mapping[str, NodeHealth], other: Mapping[str, NodeHealth], standby: str) -> str:
@@ -140,17 +141,17 @@ def _advise(own: Mapping[str, NodeHealth], other: Mapping[str, NodeHealth], stan
 
 
 def _read_records(texts: Mapping[str, str | None]) -> tuple[dict[str, SiteRecord | None], list[str]]:
-    """Return the records, and warnings. An unreadable record is no answer."""
+    """Return the records, and the doubts. An unreadable record is no answer."""
     records: dict[str, SiteRecord | None] = {}
-    warnings = []
+    doubts = []
     for host, text in texts.items():
         try:
             records[host] = None if text is None else check_record(load_json(text, dict), RECORD_FILE)
         except ValueError:
-            warnings.append(f"Ignoring {host}: {RECORD_FILE} is not readable for the remote user, or is not JSON.")
+            doubts.append(f"Ignoring {host}: {RECORD_FILE} is not readable for the remote user, or is not JSON.")
         except FileError as error:
-            warnings.append(f"Ignoring {host}: {error}")
-    return records, warnings
+            doubts.append(f"Ignoring {host}: {error}")
+    return records, doubts
 
 
 def _find_doubt(record: SiteRecord, standby: list[str], records: Mapping[str, object]) -> str:

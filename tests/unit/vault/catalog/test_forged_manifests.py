@@ -35,9 +35,7 @@ def test_host_keeps_its_last_snapshot_of_a_key_generation(world: World) -> None:
 @pytest.mark.parametrize("ahead", [0, 9 * 3600])
 def test_date_in_the_future_does_not_hide_the_leases(ahead: int) -> None:
     snapshot = {"taken_at": NOW.isoformat(), "passport": {"leases": {"db": 1}}}
-    [message] = [
-        risk.message for risk in find_risks(snapshot, {}, {}, NOW.timestamp() - ahead) if risk.kind == "leases"
-    ]
+    [message] = [risk.text for risk in find_risks(snapshot, {}, {}, NOW.timestamp() - ahead) if "lease" in risk.text]
     assert ("unknown age" in message) == bool(ahead)
 
 

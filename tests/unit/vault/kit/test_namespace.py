@@ -16,6 +16,7 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import CustodesError, KubectlError
 from ansible_collections.custodes.security_dr.plugins.module_utils.net import helm
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import read_kit_record
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit import namespace
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.content import Request
@@ -121,12 +122,17 @@ def protect(kit, version="2.0.0", **variables):
     return SimpleNamespace(**options, notes=" ".join(notes), changed=written["changed"])
 
 
-def recover(kit, *, check_mode=False, facts=(), pods=(), **options):
+def recover(kit, *, check_mode=False, facts=(), pods=(), answer=None, **options):
     """Perform the steps before the wait for the pods."""
     settings = Settings(str(kit / "recovery"), "/one.snap", kubernetes={**PODS, **dict(pods)})
     settings = change_settings(settings, **options)
     settings, progress = namespace_steps.survey(settings, kit, namespace.read_namespace(kit))
-    context = opening.start(settings, Terminal(print, print), check_mode, progress.missing_urls)
+    context = opening.start(
+        settings,
+        Terminal(print, print, consent=Consent(ask=lambda _question: answer)),
+        check_mode,
+        progress.missing_urls,
+    )
     context.decrypt, context.parse = Cipher().decrypt, parse
     context.journal.put(progress)
     context.run.done.append("choose")
@@ -174,7 +180,7 @@ def test_namespace_of_a_release_opens_whole_and_is_installed(kit, cluster, commi
     assert old.items() <= {"format": 1, **vars(namespace.read_namespace(kit))}.items()
     assert "store-secret" in namespace.read_private(kit / namespace.SECRET, Cipher().decrypt)["stringData"].values()
     del cluster.objects["statefulset/vault"]
-    recover(kit, typed={"install": "yes"})
+    recover(kit, answer="yes")
     [(_command, values, template)] = cluster.installs
     assert (values, template) == (VALUES, b"A")
 
@@ -185,11 +191,11 @@ def test_newer_format_is_not_replaced(kit):
         protect(kit)
 
 
-@pytest.mark.parametrize("consent", [{"takeover": False, "pods": {"context": "new"}}, {"typed": {"install": "yes"}}])
+@pytest.mark.parametrize("consent", [{"takeover": False, "pods": {"context": "new"}}, {"answer": "yes"}])
 def test_installs_in_the_current_context_if_that_of_the_kit_is_lost(kit, cluster, consent):
     del cluster.objects["statefulset/vault"]
     cluster.output["get-contexts"] = "new"
-    with pytest.raises(CustodesError, match="is not confirmed"):
+    with pytest.raises(CustodesError, match="install_release:"):
         recover(kit, takeover=True)
     recover(kit, **consent)
     [(command, values, template)] = cluster.installs
@@ -202,8 +208,8 @@ def test_installs_in_the_current_context_if_that_of_the_kit_is_lost(kit, cluster
 @pytest.mark.parametrize(
     ("lost", "options", "message"),
     [
-        (["statefulset/vault"], {}, "is not confirmed"),
-        (["statefulset/vault"], {"takeover": True, "typed": {"install": "no"}}, "is not confirmed"),
+        (["statefulset/vault"], {}, "install_release:"),
+        (["statefulset/vault"], {"answer": "no"}, "the answer was no"),
         (["statefulset/vault"], {"takeover": True, "seal_lost": True}, "without the seal"),
         (["statefulset/vault", "Secret/seal"], {"takeover": True}, "The pods need Secret/seal"),
         ([], {"takeover": False, "pods": {"namespace": "copy"}}, "still has ready pods in the namespace prod"),

@@ -7,6 +7,7 @@ from itertools import cycle
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.address_check import (
     check_addresses,
 )
@@ -42,7 +43,7 @@ def answer_in_turn(vault, answers):
 )
 def test_nodes_that_answer_in_turn_are_refused(vault, start, answers, observed):
     answer_in_turn(vault, answers)
-    with pytest.raises(RecoveryError, match=f"{URL} has more than one .*{observed}.*In vault_recovery_nodes"):
+    with pytest.raises(RiskError, match=f"{URL} has more than one .*{observed}.*In vault_recovery_nodes"):
         check_addresses(start(), [URL])
 
 
@@ -65,7 +66,7 @@ def test_one_node_is_accepted(vault, start, answers):
 def test_hosts_with_the_same_address_are_refused(vault, start, other, observed):
     answer_in_turn(vault, [EMPTY])
     context = start(nodes=[], hosts=[Host("a", URL), Host("b", other)])
-    with pytest.raises(RecoveryError, match=f"{observed}.*In vault_api_addr"):
+    with pytest.raises(RiskError, match=f"{observed}.*In vault_api_addr"):
         check_addresses(context, context.nodes)
 
 

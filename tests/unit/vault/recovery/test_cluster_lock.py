@@ -53,18 +53,18 @@ def test_error_names_the_holder_and_the_nodes_and_suggests_a_solution() -> None:
         lock(make_holder("1"), {**held_locks[0], "other_holder": {"id": "2"}})
 
 
-def test_warns_if_the_nodes_or_the_store_cannot_be_locked() -> None:
+def test_reports_if_the_nodes_or_the_store_cannot_be_locked() -> None:
     unreachable = {"item": "vault-2", "unreachable": True, "msg": "Failed to connect to the host via ssh."}
     assert lock(make_holder("1"), unreachable, LOCKED) == {"store": False}
-    (warning,) = lock(make_holder("1"), LOCKED, store={"type": "filesystem", "path": "/nowhere"})["warnings"]
-    assert "/nowhere does not exist" in warning
-    assert "without SSH" in warning
-    (warning,) = lock(make_holder("1"), unreachable)["warnings"]
-    assert "vault-2: Failed to connect to the host via ssh." in warning
-    assert "without SSH" not in warning
-    (warning,) = lock(make_holder("1"), store={"type": "filesystem", "path": "/nowhere/store"})["warnings"]
-    assert "group 'vault'" in warning
-    assert "/nowhere" in warning
+    problem = lock(make_holder("1"), LOCKED, store={"type": "filesystem", "path": "/nowhere"})["problem"]
+    assert "/nowhere does not exist" in problem
+    assert "without SSH" in problem
+    problem = lock(make_holder("1"), unreachable)["problem"]
+    assert "vault-2: Failed to connect to the host via ssh." in problem
+    assert "without SSH" not in problem
+    problem = lock(make_holder("1"), store={"type": "filesystem", "path": "/nowhere/store"})["problem"]
+    assert "group 'vault'" in problem
+    assert "/nowhere" in problem
 
 
 def test_locks_the_snapshot_store_if_no_node_is_a_host(tmp_path: Path) -> None:
@@ -101,9 +101,7 @@ def test_lock_in_the_store_expires(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     assert json.loads((tmp_path / "recovery-lock-2.snap.json").read_text()) == {}
     assert lock(make_holder("3"), store=store) == {"store": True}
     monkeypatch.setattr(FilesystemStore, "write_manifest", refuse)
-    assert (
-        "expires after 24 hours): AccessDenied" in unlock_cluster(make_holder("3"), store, writes=True)["warnings"][0]
-    )
+    assert "expires after 24 hours): AccessDenied" in unlock_cluster(make_holder("3"), store, writes=True)["problem"]
 
 
 def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) -> None:
@@ -125,7 +123,7 @@ def test_unreadable_lock_in_the_store_is_reported(tmp_path: Path) -> None:
     (tmp_path / "recovery-lock-z.snap.json").write_text("not JSON")
     result = lock(make_holder("1"), store={"type": "filesystem", "path": str(tmp_path)})
     assert result["store"]
-    assert "recovery-lock-z.snap.json is damaged" in result["warnings"][0]
+    assert "recovery-lock-z.snap.json is damaged" in result["problem"]
 
 
 @pytest.mark.parametrize(

@@ -5,6 +5,7 @@
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.failover.steps import Step
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.route import Route
 from unit.vault.recovery.forms import screen
@@ -76,7 +77,7 @@ def test_a_failback_names_the_hosts_that_may_have_accepted_writes_and_keeps_the_
     sites.fail_over().report(A, **host).report(["a3"], peers=[])
     _result, state = sites.run("open_target", "a")
     assert "no acknowledged write is lost" not in sites.output
-    assert "a1, a2," in sites.output.partition("WARNING")[2]
+    assert "a1, a2," in sites.output.partition("Risk")[2]
     record = make_record(failover=state["failover"], outdated_data=state["outdated_data"])
     assert record["failover"]["set_aside"] == ["a1:/data/custodes-backup-1", "a2:/data/custodes-backup-1"]
     assert "Lost writes: those that a1, a2" in screen(record)
@@ -150,8 +151,9 @@ def test_autopilot_gets_time_to_see_the_followers_after_an_election(openbao, vau
 def test_the_summary_names_a_lost_host_that_has_returned_during_the_run(openbao, returns):
     openbao.kill(A).run("promote_copy", lost=A)
     openbao.serve(returns).resume_at(Step.RUN_COMMAND)
-    actions = openbao.resume_at(Step.CONCLUDE)["actions"]
-    assert [" a2 is running now" in action for action in actions] == [False] + [True] * len(returns)
+    openbao.resume_at(Step.CONCLUDE)
+    open_points = Outcome(openbao.terminal.end_job()).open_points
+    assert [" a2 is running now" in point.text for point in open_points] == [True] * len(returns)
 
 
 def test_only_a_failover_that_the_hosts_have_not_recorded_blocks_the_way_back(openbao):
@@ -170,3 +172,16 @@ def test_the_failed_command_is_not_blamed_for_the_missing_voters():
     problems = {"Tolerates the loss of a node": "two voters", "Move the clients": "status 3"}
     steps = [{**STEP, "name": name, "detail": {"problem": problem}} for name, problem in problems.items()]
     assert "Tolerates the loss of a node: NO: two voters" in screen(make_record(steps=steps, redundant=False))
+
+
+def test_a_seal_key_that_a_new_node_cannot_use_is_a_risk_beside_the_confirmation(openbao):
+    openbao.report(["b2"], seal={"result": "failed", "detail": "no KMS"})
+    result, state = openbao.run("open_target")
+    assert ("no KMS" in result["msg"], "custodes_accept_risks=seal_key" in result["msg"]) == (True, True)
+    assert "failover" not in state
+    assert not openbao.run("open_target", accept_risks=["seal_key"])[0]["ended"]
+
+
+def test_the_confirmation_of_the_other_site_is_no_consent(openbao):
+    result, state = openbao.run("open_target", confirm="site-a")
+    assert ("-e vault_failover_confirm=site-b" in result["msg"], "failover" in state) == (True, False)

@@ -57,7 +57,7 @@ def test_the_operator_can_choose_a_flagged_snapshot_in_vault_store(sites, tmp_pa
 
 
 @pytest.mark.parametrize("store", INVALID)
-def test_an_unusable_vault_store_only_warns(sites, store):
+def test_an_unusable_vault_store_is_only_a_note(sites, store):
     staged, chosen = choose(sites, store=store, has_default_store=True)
     assert chosen == staged
     assert "although vault_store may have a newer one" in sites.output
@@ -81,7 +81,7 @@ def test_only_an_unattended_run_does_without_the_key_of_vault_store(sites, is_de
         confirm=confirm,
     )
     assert progress.get_progress(sites.context).needs_age_key is asks
-    assert ("WARNING: vault_store is encrypted" in sites.output) is not asks
+    assert ("vault_store is encrypted" in sites.output) is not asks
 
 
 @pytest.mark.parametrize(("rpo", "is_too_old"), [(60, True), (1e12, False)])

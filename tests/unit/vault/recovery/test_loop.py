@@ -9,6 +9,7 @@ from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import prompts
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import loop, opening
@@ -22,8 +23,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
     Work,
     skip_passed,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import key_shares
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.snapshot import key_check
 from ansible_collections.custodes.security_dr.plugins.plugin_utils import recovery_terminal
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.typed_answers import add_answers, read_answers
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 
 def request_restart(context):
@@ -83,10 +87,15 @@ def test_a_run_that_cannot_find_its_nodes_writes_no_file(tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_cut_key_share_is_asked_for_again(start, monkeypatch):
+@pytest.mark.parametrize("mistake", ["cut", "mistyped"])
+def test_a_wrong_key_share_is_asked_for_again(start, monkeypatch, mistake):
     shares = ["a1" * 33, "b2" * 33]
-    monkeypatch.setattr(recovery_terminal, "ask", mock.Mock(side_effect=[shares[0], shares[1][:30], shares[1]]))
+    wrong = shares[1][:30] if mistake == "cut" else f"c3{shares[1][2:]}"
+    monkeypatch.setattr(recovery_terminal, "ask", mock.Mock(side_effect=[shares[0], wrong, shares[1]]))
+    nonce, key = bytes(12), key_check._combine(list(map(bytes.fromhex, shares)))
+    check = key_check.key_check_value(nonce + AESGCM(key).encrypt(nonce, key_check._TEMPLATE, None))
     context = start()
-    context.terminal, context.run.key_threshold = recovery_terminal.open_terminal(mock.Mock()), 2
-    context.ask(prompts.KEY_SHARES.ask(context))
+    context.state["chosen"] = {"passport": {"seal_type": "shamir", "key_check": check}}
+    context.terminal, context.run.key_threshold = recovery_terminal.open_terminal(mock.Mock(), Consent()), 2
+    context.ask(key_shares.KEY_SHARES.ask(context))
     assert context.settings.shares == shares

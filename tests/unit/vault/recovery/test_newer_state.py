@@ -1,10 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The operator decides between two states, and a result begins with the newer one. The server is simulated."""
+"""The operator decides between two states, and the result names the newer one. The server is simulated."""
 
+import re
 import shlex
-from dataclasses import replace
 from datetime import datetime, timezone
 from unittest import mock
 
@@ -19,6 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.report.summary import verdict
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore import snapshot_choice
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.decide import RESTORE
+from lab.recovery_settings import make_terminal
 from unit.vault.catalog.test_roll_forward import SECRETS, Cluster
 from unit.vault.raft_log.simulated_server import delete
 from unit.vault_api.fake import URL
@@ -47,7 +48,7 @@ def recover(start, cluster):
     def run(answer=None, *, check=False, **options):
         context = start(**{"snapshot": "latest", "store": cluster.options, "auth": {"token": "t0ken"}, **options})
         context.run.check_mode = check
-        context.terminal = replace(context.terminal, ask=lambda _question: answer)
+        context.terminal = make_terminal(print, ask=lambda _question: answer)
         loop.advance(RESTORE, context, 1)
         return context, "state" in context.settings.typed
 
@@ -55,7 +56,7 @@ def recover(start, cluster):
 
 
 @pytest.mark.parametrize("is_directory", [False, True])
-@pytest.mark.parametrize("answer", ["newer", "older", None])
+@pytest.mark.parametrize("answer", ["newer", "older"])
 def test_only_the_operator_chooses_the_newer_state(recover, cluster, answer, is_directory):
     context, has_asked = recover(answer, snapshot=str(cluster.path) if is_directory else "latest")
     chosen = context.state["chosen"]
@@ -63,12 +64,29 @@ def test_only_the_operator_chooses_the_newer_state(recover, cluster, answer, is_
     assert (has_asked, chosen["index"], "passed_over" in chosen) == (True, *expected)
 
 
+@pytest.mark.parametrize("is_directory", [False, True])
+def test_an_unattended_run_stops_until_a_setting_accepts_this_older_state(recover, cluster, is_directory):
+    snapshot = str(cluster.path) if is_directory else "latest"
+    outcome = recover(snapshot=snapshot)[0].outcome
+    [name] = re.findall(r"custodes_accept_risks=(older_state:\S+\.snap)", outcome["msg"])
+    assert recover(snapshot=snapshot, accept_risks=["older_state:other.snap"])[0].outcome["failed"]
+    context, _has_asked = recover(snapshot=snapshot, accept_risks=[name])
+    assert (context.outcome, context.state["chosen"]["index"]) == ({}, OLDER)
+
+
+def test_a_named_state_and_a_rehearsal_meet_no_risk(recover):
+    older = recover("older")[0].state["chosen"]
+    for options in ({"snapshot": older["name"]}, {"snapshot": "2099-01-01T00:00:00Z"}, {"takeover": False}):
+        assert recover(**options)[0].outcome == {}
+
+
 def test_check_mode_shows_both_states_and_does_not_ask(recover, capsys):
     context, has_asked = recover(check=True)
     chosen, output = context.state["chosen"], capsys.readouterr().out
     assert not has_asked
     assert chosen["name"] in output
-    assert f"vault_recovery_snapshot={chosen['passed_over'][0]['request']}" in output
+    [open_point] = context.end_job()
+    assert f"vault_recovery_snapshot={chosen['passed_over'][0]['request']}" in open_point.text
 
 
 @pytest.mark.parametrize("answer", ["newer", "older"])
@@ -104,8 +122,8 @@ def test_the_answer_does_not_exclude_a_log_whose_key_is_missing(recover, cluster
     assert [one["reason"] for one in context.state["chosen"]["passed_over"]] == ["log_unauthenticated"]
 
 
-def test_the_result_begins_with_a_command_that_restores_the_newer_state_on_the_same_nodes(recover, cluster):
-    context, _has_asked = recover(inventories=["/kit/new hosts"], is_in_kit=True)
+def test_the_result_has_a_command_that_restores_the_newer_state_on_the_same_nodes(recover, cluster):
+    context, _has_asked = recover("older", inventories=["/kit/new hosts"], is_in_kit=True)
     context.state["snapshot"] = context.state["chosen"]
     with mock.patch.object(
         newer_command, "read_cluster", return_value=mock.Mock(nodes=[mock.Mock(cluster_name="prod")])
@@ -113,7 +131,7 @@ def test_the_result_begins_with_a_command_that_restores_the_newer_state_on_the_s
         command = newer_command.build_command(context)
     result = RunResult("recovered", 900, 1e12, newer_command=command)
     record = build_record(context.journal, result, datetime.now(timezone.utc))
-    words = shlex.split(build_report(record).attention[0].fix.command)
+    words = shlex.split(build_report(record).remarks[0].fix.command)
     assert words[:4] == ["ansible-playbook", "recover-vault.yml", "-i", "/kit/new hosts"]
     assert cluster.has(cluster.fetch(words[5].removeprefix("vault_recovery_snapshot=")), cluster.index)
     assert (words[7], URL in words[9]) == ("vault_recovery_confirm=prod", True)

@@ -4,19 +4,20 @@
 """The steps of a recovery with an old kit, whose store has a note and no snapshot."""
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import Outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.kit_record import (
     describe_kit,
     leave_note,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.kit.copies import Edition
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.decide import decide
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.progress import (
     KitRun,
     NamespaceRun,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.rebuild.steps import Step
+from lab.recovery_settings import make_terminal
 
 OLD = Edition("id", ["first"], {"stores": "a"}, 1800, [], [], [])
 NEW = OLD._replace(revisions=["first", "second"], parts={"stores": "b"})
@@ -28,54 +29,55 @@ def begin(start, tmp_path):
     store = {"type": "filesystem", "path": str(tmp_path / "store")}
     leave_note(store, describe_kit("id", [], {}, "", True, edition=NEW.describe()), ["s3://new"], 1)
 
-    def begin_with(kit=OLD, **options):
-        context = start(store=store, snapshot="latest", **options)
+    def begin_with(kit=OLD, answer=None, **options):
+        context = start(**{"store": store, "snapshot": "latest", **options})
+        context.terminal = make_terminal(print, confirm=lambda _question: answer)
         context.journal.put(KitRun(kit._asdict()))
         return context
 
     return begin_with
 
 
-def test_the_move_comes_before_the_choice_fails(begin, capsys):
+def test_a_rehearsal_names_the_move_when_its_choice_fails(begin, capsys):
     context = begin(takeover=False)
-    assert procedures.advance(context, 1)["failed"]
-    assert "s3://new" in capsys.readouterr().out.splitlines()[0]
+    assert procedures.advance(context, 1)["error_type"] != "RiskError"
+    assert "s3://new" in capsys.readouterr().out
     assert context.state["moved_to"] == ["s3://new"]
 
 
 @pytest.mark.parametrize("pods", [NamespaceRun(), NamespaceRun(kit="kit")])
-@pytest.mark.parametrize(
-    ("kit", "takeover", "check_mode", "asks"),
-    [
-        (OLD, True, False, True),
-        (OLD, None, False, True),
-        (OLD, False, False, False),
-        (OLD, True, True, False),
-        (NEW, True, False, False),
-    ],
-)
-def test_only_an_old_kit_for_production_is_a_question_before_the_choice(begin, pods, kit, takeover, check_mode, asks):
-    context = begin(kit, takeover=takeover)
+@pytest.mark.parametrize("takeover", [True, None])
+@pytest.mark.parametrize("snapshot", ["latest", "prod.snap"])
+def test_an_unattended_recovery_stops_at_an_old_kit_before_the_choice(begin, pods, takeover, snapshot):
+    context = begin(takeover=takeover, snapshot=snapshot)
     context.journal.put(pods)
-    context.run.check_mode = check_mode
+    result = procedures.advance(context, 1)
+    assert (result["error_type"], context.run.failure.step) == ("RiskError", Step.CHECK_KIT.code)
+    assert "-e custodes_accept_risks=old_kit" in result["msg"]
+
+
+@pytest.mark.parametrize("consent", [{"answer": "yes"}, {"accept_risks": ["old_kit"]}, {"takeover": False}])
+def test_the_result_names_an_old_kit_that_the_operator_has_accepted(begin, consent):
+    context = begin(**consent)
     Step.CHECK_KIT.perform(context)
-    while (step := decide(context)).code != "choose":
-        context.run.done.append(step.code)
-    assert (Step.ASK_OLD_KIT.code in context.run.done) == asks
+    remarks = context.end_job()
+    assert (Outcome(remarks).is_success, "kit is old" in str(remarks)) == (True, True)
 
 
-def test_only_a_typed_no_stops_the_recovery(begin):
+def test_check_mode_goes_on_with_an_open_point(begin):
     context = begin()
-    [question] = Step.ASK_OLD_KIT.need.ask(context)
-    for answer in (None, "yes"):
-        context.settings.typed[question["name"]] = answer
-        Step.ASK_OLD_KIT.perform(context)
-    context.settings.typed[question["name"]] = "no"
-    with pytest.raises(RecoveryError):
-        Step.ASK_OLD_KIT.perform(context)
+    context.run.check_mode = True
+    Step.CHECK_KIT.perform(context)
+    assert not Outcome(context.end_job()).is_success
 
 
-def test_a_resumed_takeover_keeps_the_warnings_although_it_has_updated_the_kit(begin):
+def test_moved_backups_are_a_risk_unless_the_operator_names_the_snapshot(begin):
+    Step.CHECK_KIT.perform(begin(NEW, snapshot="prod.snap"))
+    with pytest.raises(RiskError, match="moved_backups"):
+        Step.CHECK_KIT.perform(begin(NEW))
+
+
+def test_a_resumed_takeover_keeps_the_findings_although_it_has_updated_the_kit(begin):
     context = begin(NEW)
     context.save({"taken_over_from": "prod.snap", "kit_warnings": ["earlier"]})
     Step.CHECK_KIT.perform(context)
@@ -83,7 +85,7 @@ def test_a_resumed_takeover_keeps_the_warnings_although_it_has_updated_the_kit(b
 
 
 def test_a_later_record_in_a_former_store_is_a_move(begin):
-    context = begin(NEW)
+    context = begin(NEW, "yes")
     later = describe_kit("id", [], {}, "", True, edition={"revision": "other"})._replace(written_at=2)
     context.journal.get(KitRun).former = {"s3://first": later._asdict()}
     Step.CHECK_KIT.perform(context)

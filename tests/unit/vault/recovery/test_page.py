@@ -136,7 +136,7 @@ def test_successful_recovery() -> None:
         "ansible 2.19.0, server 1.21.0",
     ):
         assert expected in text
-    assert "Caution" not in text
+    assert "Notes" not in text
 
 
 def test_failed_recovery_shows_the_task_and_the_reason_and_the_next_step() -> None:
@@ -223,9 +223,9 @@ def test_recovery_that_failed_before_its_first_step() -> None:
         ),
     ],
 )
-def test_warnings(changed: dict[str, Any], expected: str) -> None:
+def test_findings(changed: dict[str, Any], expected: str) -> None:
     text = render_text(**changed)
-    assert "! RECOVERED." in text
+    assert ("! RECOVERED. 1 open point." in text) is ("not revoked" in expected)
     assert expected in text
 
 
@@ -384,20 +384,20 @@ class TestUnwritablePage:
         result = self.end(recovery, status)
         assert [Path(name).suffix for name in result["record_files"]] == [".json", ".md"]
         assert read_json(Path(result["record_files"][0]))["status"] == status
-        (warning,) = result["warnings"]
-        assert "Cannot write the HTML recovery report" in warning
-        assert "Is a directory" in warning
+        (problem,) = result["unwritten"]
+        assert "Cannot write the HTML recovery report" in problem
+        assert "Is a directory" in problem
         assert (tmp_path / JOURNAL_FILE).exists() is (status == FAILED)
         monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "alice"))
         recovery.start(NODES, START + timedelta(seconds=60))
 
-    def test_template_error_is_a_warning(self, recovery: process.Recovery, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_template_error_is_reported(self, recovery: process.Recovery, monkeypatch: pytest.MonkeyPatch) -> None:
         def fail_to_render(_report: Any) -> str:
             raise ImportError("No module named 'jinja2'")
 
         monkeypatch.setattr(files, "render_page", fail_to_render)
         result = self.end(recovery, RECOVERED)
-        assert "No module named 'jinja2'" in result["warnings"][0]
+        assert "No module named 'jinja2'" in result["unwritten"][0]
         assert not result.get("failed")
 
     def test_replaces_values_that_are_not_unicode(self, recovery: process.Recovery) -> None:

@@ -40,7 +40,8 @@ def test_audit_device_that_does_not_run(vault: FakeVault, snapshot: dict[str, An
 )
 def test_restore_to_pods_names_a_stored_reviewer_token(vault: FakeVault, body: Any, status: int, finding: str) -> None:
     vault.on("GET", "sys/mounts", {"data": {}}).on("GET", "sys/auth", {"data": {"apps/": {"type": "kubernetes"}}})
-    vault.on("GET", "auth/apps/", {"help": ""}).on("GET", "auth/apps/config", body, status)
+    vault.on("GET", "auth/apps", {"help": ""}).on("GET", "auth/apps/config", body, status)
     checks = Postcheck(Survey(vault.client(URL)), {"key_counts": {"core": 1}}, "bao")
-    problems = checks.run(0, namespaces=False, databases=False)["problems"]
-    assert [finding in problem for problem in problems] == [True] * bool(finding)
+    found = checks.run(0, namespaces=False, databases=False)
+    assert [finding in fix["advice"] for fix in found["fixes"]] == [True] * bool(finding)
+    assert (found["problems"], found["unchecked"]) == ([], found["limits"])

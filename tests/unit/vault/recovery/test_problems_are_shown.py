@@ -34,20 +34,20 @@ def test_failed_operation_is_shown_with_its_host_and_cause(monkeypatch, stream):
     plugin = vault_recovery_request.ActionModule(task, connection, *[None] * 4)
     result = {"failed": True, "changed": True, "msg": "No JSON", stream: "python3: not found\nSesame1234"}
     monkeypatch.setattr(plugin, "_execute_module", Mock(return_value=result))
-    monkeypatch.setattr(vault_recovery_request, "Display", display := Mock())
+    monkeypatch.setattr(vault_recovery_request, "run_state", run_state := Mock())
     answer = plugin.run(task_vars={})
-    (warning,) = display().warning.call_args.args
+    (note,), place = run_state.report.call_args
     assert (answer["failed"], answer["changed"]) == (False, False)
     assert "python3: not found" in answer["error"]
-    assert ("vault-2" in warning, answer["error"] in warning, "Sesame1234" in warning) == (True, True, False)
+    assert (place["host"], answer["error"] in note.text, "Sesame1234" in note.text) == ("vault-2", True, False)
 
 
 def test_record_names_every_host_of_an_incomplete_lock(start):
     context = start()
     context.run.locks = [{"item": f"vault-{n}", "msg": msg} for n, msg in enumerate(["no SSH", "no SSH", "full"])]
     prepare.lock(context)
-    warning = context.state["steps"][-1]["detail"]["warning"]
-    assert [warning.count(text) for text in ("vault-0", "vault-1", "vault-2", "no SSH", "full")] == [1] * 5
+    reason = context.state["steps"][-1]["detail"]["reason"]
+    assert [reason.count(text) for text in ("vault-0", "vault-1", "vault-2", "no SSH", "full")] == [1] * 5
 
 
 def test_record_has_the_stop_command_that_failed(start, monkeypatch):

@@ -15,9 +15,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.formats.protobuf import encode_field
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.procedure_options import (
     ReplaceOptions,
@@ -30,6 +30,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recover
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.replace import membership, survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from lab.recovery_settings import make_terminal
 from unit.vault.recovery.test_rebuild import IP, SERVER, answer
 
 URLS = {"a": "http://192.0.2.1:8200", "b": "http://192.0.2.2:8200"}
@@ -107,7 +108,7 @@ class Cluster:
             answers.append({"item": {"host": host.name}, "host": {"server": {"node_id": self.node_ids.get(host.name)}}})
         rebuild, kit = RebuildRun({"a": self.saved}), survey.Kit("prod", {}, has_second_site=False)
         settings, progress = survey.accept_hosts(settings, kit, rebuild, answers, {self.new: {}})
-        context = opening.start(settings, Terminal(self.shown.append, self.shown.append), check)
+        context = opening.start(settings, make_terminal(self.shown.append), check)
         context.journal.put(rebuild)
         context.journal.put(progress)
         return context
@@ -115,8 +116,12 @@ class Cluster:
     def run(self, *confirm, typed=None, check=False):
         """Return the error of a whole run, or ""."""
         context, answers = self.open(list(confirm), check), []
-        replies = {"administrator": "hush-hush", "replace": typed}
-        context.terminal = replace(context.terminal, ask=lambda question: replies.get(question["name"]))
+        replies = {"administrator": "hush-hush"}
+        context.terminal = replace(
+            context.terminal,
+            ask=lambda question: replies.get(question["name"]),
+            consent=Consent(ask=lambda _question: typed),
+        )
         while not (result := procedures.advance(context, 7, answers))["ended"]:
             if not check:
                 context.journal = Journal.load(context.directory)
@@ -219,6 +224,8 @@ def test_a_voter_without_an_agent_fails_the_run_and_the_next_run_leaves_its_serv
 def test_wrong_repeated_or_too_few_shares_stop_a_run_before_its_first_change(cluster, second, check):
     cluster.seal, cluster.shares = "shamir", [SHARES[0], *second]
     error = cluster.run("c", check=check)
+    assert error
+    error = " ".join([error, *cluster.shown])
     assert "key share" in error
     assert not any(share in error for share in cluster.shares)
     assert cluster.changes == []
@@ -232,8 +239,9 @@ def test_only_the_shares_that_the_new_node_gets_must_fit(cluster, shares, check)
 
 def test_the_plan_and_the_run_report_shares_that_cannot_be_tested(cluster):
     cluster.seal, cluster.shares, cluster.challenge = "shamir", SHARES, b"another format"
-    assert cluster.run("c") == ""
-    assert sum("CANNOT be tested" in text for text in cluster.shown) == 2
+    assert "CANNOT be tested" in cluster.run("c")
+    assert (cluster.changes, sum("CANNOT be tested" in text for text in cluster.shown)) == ([], 1)
+    assert cluster.run("c", typed="yes") == ""
 
 
 def test_the_error_for_a_hanging_server_guesses_no_cause(cluster, monkeypatch):

@@ -87,9 +87,9 @@ def test_an_outage_of_the_store_does_not_select_the_local_file(store, monkeypatc
         raise StoreError("simulated")
 
     monkeypatch.setattr(FilesystemStore, "list_files", fail)
-    context, [warning] = recover("local.snap", KIT, store)
+    context, [note] = recover("local.snap", KIT, store)
     assert context.settings.request.kind is Kind.NAME
-    assert "here/local.snap" in warning
+    assert "here/local.snap" in str(note)
 
 
 @pytest.mark.parametrize("text", ["latest", TIME, "stored.snap", "both.snap", "missing.snap", "local.snap"])

@@ -23,6 +23,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
     VaultConfigError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.times import parse_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Risk
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import checks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node import checks as node_checks
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.checks import (
@@ -79,7 +81,7 @@ def recorded(**dependencies: Any) -> dict[str, Any]:
         ({"taken_at": "2026-11-25T02:00:00Z"}, {}, "in the future", False),
         ({"key_counts": {"audit": 1}}, {}, "no manifest lists them", False),
         ({"passport": {"plugins": ["secret/x"]}}, {}, "external plugins secret/x", False),
-        ({"passport": {"leases": {"db": 9, "auth/token": 1}}}, {}, "db: unknown of 9.", False),
+        ({"passport": {"leases": {"db": 9, "auth/token": 1}}}, {}, "db: unknown of 9.", True),
         (
             {"passport": {"leases": {"db": 8}}, **recorded(lease_expiry={"db": [NOW, NOW * 2]})},
             {},
@@ -92,22 +94,27 @@ def recorded(**dependencies: Any) -> dict[str, Any]:
 )
 def test_names_the_risk(snapshot: dict[str, Any], host: dict[str, Any], expected: str, stops: bool) -> None:
     [risk] = find_risks({"taken_at": TAKEN, **snapshot}, {"n1": host}, {}, NOW)
-    assert expected in risk.message
-    assert risk.stops is stops
+    assert expected in risk.text
+    assert isinstance(risk, Risk) is stops
 
 
-@pytest.mark.parametrize(("expiry", "stops"), [([NOW * 2] * 2, []), ([NOW, NOW * 2], [True]), ([], [False])])
+@pytest.mark.parametrize(("expiry", "stops"), [([NOW * 2] * 2, []), ([NOW, NOW * 2], [True]), ([], [True])])
 def test_leases_are_no_risk_if_none_is_about_to_expire(expiry, stops):
     passport = {"leases": {"db": 2, "ssh": 1}}
     snapshot = {"taken_at": TAKEN, "passport": passport, **recorded(lease_expiry={"db": expiry, "ssh": [NOW * 2]})}
     risks = find_risks(snapshot, {"n1": {}}, {}, NOW)
-    assert [risk.stops for risk in risks] == stops
-    assert not any("ssh" in risk.message for risk in risks)
+    assert [isinstance(risk, Risk) for risk in risks] == stops
+    assert not any("ssh" in risk.text for risk in risks)
+
+
+def test_a_new_snapshot_excludes_the_harm_to_leases_of_unknown_expiry():
+    [finding] = find_risks({"taken_at": TAKEN, "passport": {"leases": {"db": 2}}}, {}, {}, parse_time(TAKEN) + 60)
+    assert not isinstance(finding, Risk)
 
 
 @pytest.mark.parametrize(("offset", "stops"), [(60, []), (-61, [False]), (301, [True])])
 def test_clock_of_a_node(offset: int, stops: list[bool]) -> None:
-    assert [risk.stops for risk in find_risks({}, {}, {"n1": offset}, NOW)] == stops
+    assert [isinstance(risk, Risk) for risk in find_risks({}, {}, {"n1": offset}, NOW)] == stops
 
 
 @pytest.mark.parametrize(
@@ -115,7 +122,7 @@ def test_clock_of_a_node(offset: int, stops: list[bool]) -> None:
 )
 def test_forged_manifest_gives_printable_messages(value: object) -> None:
     snapshot = {"passport": dict.fromkeys(SCHEMA, value), **recorded(**dict.fromkeys(DEPENDENCIES, value))}
-    assert "".join(risk.message for risk in find_risks(snapshot, {"n1": {}}, {}, NOW)).isprintable()
+    assert "".join(risk.text for risk in find_risks(snapshot, {"n1": {}}, {}, NOW)).isprintable()
 
 
 def test_forged_path_cannot_select_another_endpoint_or_file(vault: FakeVault) -> None:
@@ -236,7 +243,9 @@ def test_check_that_hangs_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(("other_device", "stops"), [("", False), (None, True), ("refused", True)])
 def test_recovery_stops_unless_an_audit_device_works(other_device: str | None, stops: bool) -> None:
     hosts = {"n1": {"audit_devices": ["refused", other_device], "creatable_directories": []}}
-    assert find_risks(recorded(audit_devices=[{}, {}]), hosts, {}, NOW)[0].stops is stops
+    findings = find_risks(recorded(audit_devices=[{}, {}]), hosts, {}, NOW)
+    assert isinstance(findings[0], Risk) is stops
+    assert any(isinstance(finding, OpenPoint) for finding in findings)
 
 
 def test_failure_to_load_the_restored_keys_is_not_explained_with_guesses() -> None:
@@ -268,7 +277,7 @@ def test_a_hardened_unit_gets_both_remedies_and_a_created_directory_is_reported(
         patch.setattr(os, "statvfs", lambda _path: SimpleNamespace(f_flag=os.ST_RDONLY))
         first = checks.inspect_server(SERVER, snapshot, [], [str(tmp_path)], True, print)
         second = checks.inspect_server(SERVER, snapshot, [directory], [str(tmp_path)], True, print)
-    (message,) = (risk.message for risk in find_risks(snapshot, {"n1": first}, {}, NOW) if risk.stops)
+    (message,) = (risk.text for risk in find_risks(snapshot, {"n1": first}, {}, NOW) if isinstance(risk, Risk))
     assert message.index("create the directory") < message.index("ReadWritePaths") < message.index("restart")
 
     context = start()
@@ -280,7 +289,7 @@ def test_a_hardened_unit_gets_both_remedies_and_a_created_directory_is_reported(
     assert [claim in context.outcome["msg"] for claim in claims] == [True, False, False]
 
 
-@pytest.mark.parametrize(("missing", "stops"), [("", []), ("kv", [True]), ("metadata.json.sig", [True])])
+@pytest.mark.parametrize(("missing", "stops"), [("", []), ("kv", [True, False]), ("metadata.json.sig", [True, False])])
 def test_an_incomplete_official_plugin_stops_the_restore(tmp_path, missing, stops):
     folder = tmp_path / "kv_1.0.0_linux_amd64"
     folder.mkdir()
@@ -293,4 +302,4 @@ def test_an_incomplete_official_plugin_stops_the_restore(tmp_path, missing, stop
         "sha256": hashlib.sha256().hexdigest(),
     }
     host = {"plugins": [check_plugin(plugin, ServerConfig(True, str(tmp_path)))]}
-    assert [risk.stops for risk in find_risks(recorded(plugins=[plugin]), {"n1": host}, {}, NOW)] == stops
+    assert [isinstance(risk, Risk) for risk in find_risks(recorded(plugins=[plugin]), {"n1": host}, {}, NOW)] == stops

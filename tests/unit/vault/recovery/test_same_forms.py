@@ -1,13 +1,14 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The screen, the page and Markdown show one level, the same warnings and the same next steps."""
+"""The screen, the page and Markdown show one level, the same remarks and the same next steps."""
 
 import re
 from dataclasses import replace
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import CAUTION, Level
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Level
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import settle
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.failure_steps import fail
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.run import Failure
@@ -32,22 +33,22 @@ SIGNS = {
 
 
 def assert_same_forms(record):
-    report = build_report(record)
-    lines = list(render_brief(report))
+    report = settle(build_report(record))
+    lines = list(render_brief(build_report(record)))
     page, text = html(record), markdown(record)
     [color] = {line.color for line in lines} - {None}
     [style] = re.findall(r'<div class="verdict (\w+)"', page)
     [symbol] = re.findall(r"(?m)^\*\*(\S) ", text)
     assert (color, style, symbol) == SIGNS[report.headline.level]
 
-    warnings = [fact.text for fact in report.facts if fact.label == CAUTION]
-    warnings += [notice.text for notice in report.attention]
+    remarks = [remark.text for remark in report.remarks]
+    remarks += [notice.text for notice in report.attention]
     steps = [part for step in report.next_steps for part in (step.advice, step.command) if part]
     assert steps
     forms = [" ".join(line.text for line in lines), Page(page).text, Page(MarkdownIt().render(text)).text]
     for form in forms:
-        assert [part for part in warnings + steps if " ".join(part.split()) not in " ".join(form.split())] == []
-    return report.headline.level, warnings
+        assert [part for part in remarks + steps if " ".join(part.split()) not in " ".join(form.split())] == []
+    return report.headline.level, remarks
 
 
 @pytest.mark.parametrize("path", RELEASED, ids=lambda path: path.parts[-3])
@@ -61,8 +62,8 @@ def test_a_released_record(path):
     "record", [REKEY, make_record(snapshot={**DATA["snapshot"], "rekey": "It is older."})], ids=["rollback", "empty"]
 )
 def test_a_restore_across_a_rekey(record):
-    level, [warning] = assert_same_forms(record)
-    assert (level, "rekey" in warning) == (Level.DOUBTFUL, True)
+    level, [note] = assert_same_forms(record)
+    assert (level, "rekey" in note) == (Level.GOOD, True)
     assert [step["kind"] for step in record["next_steps"] if "rekey again" in step["advice"]] == ["handover"]
 
 
@@ -83,18 +84,18 @@ def test_a_failed_run(start, capsys, restore):
     context.run.failure = Failure("plan", "Step 2", "It was refused.", None, "RecoveryError")
     fail(context)
     record = read_record(next(context.directory.glob("recovery-*.json")))
-    _level, warnings = assert_same_forms(record)
+    _level, remarks = assert_same_forms(record)
 
     report, steps = build_report(record), [step["advice"] for step in record["next_steps"]]
     assert steps == [step.advice for step in report.next_steps]
     shown = " ".join([*capsys.readouterr().out.split(), context.outcome["msg"]])
-    assert {shown.count(part) for part in (report.headline.text, report.summary, *warnings, *steps)} == {1}
+    assert {shown.count(part) for part in (report.headline.text, report.summary, *remarks, *steps)} == {1}
     assert (f"force_unlock to {context.run.holder['id']}" in steps[-1]) is bool(restore)
     assert (str(context.directory) in steps[0]) is bool(restore)
     assert ("changed no node" in record["problem"]) is not bool(restore)
 
 
 def test_the_steps_have_the_same_numbers_after_an_item_that_needs_attention():
-    record = make_record(kit_warnings=["The kit is old."], node_problems=["A plugin is missing."])
+    record = {**make_record(), "status": "failed"}
     shown = "\n".join(line.text for line in render_brief(build_report(record)))
-    assert re.findall(r"(?m)^ *(\d)\. ", shown) == re.findall(r"(?m)^\\?\[(\d)", markdown(record)) == ["1", "2", "3"]
+    assert re.findall(r"(?m)^ *(\d)\. ", shown) == re.findall(r"(?m)^\\?\[(\d)", markdown(record)) == ["1", "2"]

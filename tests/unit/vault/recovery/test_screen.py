@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fact, Level
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import one_plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.end_steps import (
@@ -62,13 +63,13 @@ def test_a_good_headline_says_what_was_observed(start):
         ({"backups": {"running": None, "detail": ""}}, "not known whether backups run"),
         ({"postcheck": {"problems": [], "unchecked": ["plugins"]}}, "Not checked: plugins"),
         ({"rebuild": {"temporary_ca": "PEM", "actions": ["Replace them."]}}, "that clients reject"),
-        ({"moved_to": ["s3://new"], "kit_warnings": ["Moved."]}, "Moved. RECOVERED WITHOUT THE NEWEST DATA"),
+        ({"moved_to": ["s3://new"], "kit_warnings": ["Moved."]}, "RECOVERED WITHOUT THE NEWEST DATA"),
     ],
 )
 def test_each_caveat_is_on_the_screen(start, changes, caveat):
     outcome = conclude(start(), **changes)
     assert caveat in " ".join(render(outcome))
-    assert outcome.headline.level is Level.DOUBTFUL
+    assert judge(outcome).is_success is ("Not checked" not in caveat)
 
 
 @pytest.mark.parametrize(
@@ -93,7 +94,7 @@ FIX = {"advice": "Run:", "command": COMMAND}
     "changes",
     [
         {"rebuild": {"actions": ["Run:"], "command": COMMAND}},
-        {"postcheck": {"problems": [f"Run: {COMMAND}"], "fixes": [FIX], "unchecked": []}},
+        {"postcheck": {"problems": [], "fixes": [FIX], "unchecked": []}},
     ],
 )
 def test_a_command_has_a_line_of_its_own_and_is_part_of_the_required_action(start, changes):

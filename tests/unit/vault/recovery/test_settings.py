@@ -45,7 +45,6 @@ def read(inventory=INVENTORY, **options):
         ({"auth": {"secretid": SECRET}}, "secretid"),
         ({"auth": {SECRET: None}}, "vault_recovery_auth"),
         ({"auth": {f"token:{SECRET}": "a"}}, "vault_recovery_auth"),
-        ({"accept_risks": "leases,typo"}, "typo"),
         ({"rto": "soon"}, "rto"),
     ],
 )
@@ -64,7 +63,7 @@ def test_mistake_creates_no_file(start, tmp_path):
 def test_strings_of_the_command_line_are_converted():
     settings = read(origin_isolated="false", rto="60", accept_risks="leases", auth={"password": 1234})
     settings.check()
-    assert (settings.origin_isolated, settings.rto, settings.accepted_risks) == (False, 60, ["leases"])
+    assert (settings.origin_isolated, settings.rto, settings.accept_risks) == (False, 60, ["leases"])
     assert (settings.auth, settings.hosts) == ({"password": "1234"}, [Host("one", URL, "", "https://transit")])
 
 

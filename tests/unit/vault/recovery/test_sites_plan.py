@@ -107,9 +107,9 @@ class Sites:
         self.report(B, record=record, running=True, held=False, peers=[{"id": "b1"}])
         return self.health(B, http_status=429, **running).health(["b1"], http_status=200)
 
-    def plan(self, to="b", lost=(), earlier=None, *, accepts_seal=False, has_other_snapshot=False):
+    def plan(self, to="b", lost=(), earlier=None, *, has_other_snapshot=False):
         view = View(list(self.members.values()), to, lost, earlier or {})
-        return make_plan(view, accepts_seal=accepts_seal, has_other_snapshot=has_other_snapshot)
+        return make_plan(view, has_other_snapshot=has_other_snapshot)
 
 
 @pytest.fixture(params=["OpenBao", "Vault"])
@@ -136,7 +136,7 @@ def test_reachable_old_hosts_are_stopped_and_the_others_are_blocked(sites):
     assert pick(plan, "to_stop", "to_block") == [["a2"], ["a1"]]
     assert type(plan.case) is (Promote if plan.follows else RestoreStaged)
     assert "database passwords" in describe(plan, "b", "1 min")[-1].text
-    assert "WARNING: site B will have 2 voters" in " ".join(map(": ".join, describe(plan, "b", "1 min")))
+    assert "Risk: site B will have 2 voters" in " ".join(map(": ".join, describe(plan, "b", "1 min")))
 
 
 def test_the_newest_staged_snapshot_is_chosen():
@@ -165,7 +165,6 @@ def test_the_fence_includes_the_raft_addresses_of_lost_peers_but_not_those_of_th
         (lambda sites: sites.kill(A).report(["b2"], has_nft=False), A, "b2 lack the program nft"),
         (lambda sites: sites.kill(A).report(B, addresses={"a1": [], "a2": ["192.0.2.2"]}), A, "Cannot block a1"),
         (lambda sites: sites.kill(A).report(["b1"], own_addresses=["192.0.2.2"]), A, "Cannot block a2"),
-        (lambda sites: sites.report(["b1"], seal={"result": "failed", "detail": "no KMS"}), [], "no KMS"),
         (lambda sites: sites.report(["a2"], service=""), [], "vault_recovery_service"),
         (lambda sites: sites.fail_over().health(B, http_status=429), [], "recover_vault_quorum"),
     ],

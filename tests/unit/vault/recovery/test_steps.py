@@ -26,6 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.catalog.request import Request
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common import canary_steps, join_steps
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.common.one_plan import OnePlan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import (
     context as context_module,
 )
@@ -104,12 +105,12 @@ def test_recovery_recognizes_its_nodes(start, monkeypatch, address, listed, same
     assert (context.run.hosts, origins) == expected
 
 
-def test_a_failed_restore_test_is_a_warning(start, monkeypatch):
+def test_a_failed_restore_test_is_in_the_plan(start, monkeypatch):
     failure = make_trial(PROOF, 1, {}, failed=[RESTORE], problem="It stayed sealed.")
     monkeypatch.setattr(prepare, "read_trials", lambda *_arguments: [failure])
-    monkeypatch.setattr(context := start(), "warn", warn := Mock())
+    context = start()
     choose(context, monkeypatch, None)
-    assert "It stayed sealed." in str(warn.call_args_list)
+    assert "It stayed sealed." in " ".join(context.journal.get(OnePlan).list_lines())
 
 
 def test_downloads_are_separate_from_records_and_safety_snapshots(start, tmp_path, monkeypatch):

@@ -7,9 +7,9 @@ import json
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery import procedures
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine import opening
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.context import Terminal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.settings import Host, Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import INITIAL
+from lab.recovery_settings import make_terminal
 from unit.vault_api import fake
 
 A, B = ["a1", "a2", "a3"], ["b1", "b2", "b3"]
@@ -91,7 +91,11 @@ class TwoSites:
         confirm = options.pop("confirm", f"site-{to}")
         failover = {"to": to, "lost": lost, "confirm": confirm, "directory": str(self.directory)}
         settings = Settings("", **{"auth": {"token": "hvs.t"}, "wait_timeout": 0.3, **options})
-        settings, terminal = settings.for_failover(hosts, failover), Terminal(say, say)
+        settings, terminal = (
+            settings.for_failover(hosts, failover),
+            make_terminal(say, confirm=lambda _question: "yes" if not confirm else None),
+        )
+        self.terminal = terminal
         context = opening.start(settings, terminal, check)
         result = procedures.advance(context, 7)
         self.requested = []
@@ -120,4 +124,6 @@ class TwoSites:
 
     @property
     def output(self):
+        """The screen, with the remarks that the result will show."""
+        self.lines += map(str, self.terminal.end_job())
         return " ".join(" ".join(self.lines).split())

@@ -34,15 +34,15 @@ def answers(a, b):
 
 class TestActiveSite:
     def test_is_site_a_without_a_record(self):
-        sites, warnings = find_active_site(NAMES, answers(answer(), answer()), strict=True)
-        assert (sites["group"], sites["hosts"], sites["running"], warnings) == ("vault", A, [], [])
+        sites, notes = find_active_site(NAMES, answers(answer(), answer()), strict=True)
+        assert (sites["group"], sites["hosts"], sites["running"], notes) == ("vault", A, [], [])
 
     def test_newest_record_wins_and_a_returned_host_is_reported(self):
         outputs = answers(answer(follows=True), answer("active", **FAILED_OVER, follows=True, outdated=A))
         outputs["a2"] = answer("inactive active", follows=True)
-        sites, (warning,) = find_active_site(NAMES, outputs, strict=True)
+        sites, (note,) = find_active_site(NAMES, outputs, strict=True)
         assert (sites["group"], sites["hosts"]) == ("vault_site_b", B)
-        assert ("a1" in warning, "a2" in warning) == (False, True)
+        assert ("a1" in note.text, "a2" in note.text) == (False, True)
 
     @pytest.mark.parametrize(
         "outputs",
@@ -63,8 +63,8 @@ class TestActiveSite:
 
     @pytest.mark.parametrize(("record", "active"), [({"follows": False}, "a"), ({**FAILED_OVER, "outdated": A}, "b")])
     def test_silence_of_the_active_site_or_of_lost_hosts_is_no_doubt(self, record, active):
-        sites, warnings = find_active_site(NAMES, answers("", answer(**record)), strict=True)
-        assert (sites["active"], warnings) == (active, [])
+        sites, notes = find_active_site(NAMES, answers("", answer(**record)), strict=True)
+        assert (sites["active"], notes) == (active, [])
 
     def test_recovery_needs_a_stopped_standby(self):
         find_active_site(NAMES, answers(answer("active"), answer(follows=True)), alone=True)

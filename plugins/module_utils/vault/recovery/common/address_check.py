@@ -7,22 +7,20 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ....base.errors import Code, RecoveryError
+from ....base.errors import Code
+from ....report.risks import Risk, RiskError
 from ....vault_api.nodes.shared_addresses import inspect_addresses
 from ..engine.context import Context
 
 
 def check_addresses(context: Context, urls: Sequence[str]) -> None:
-    """Raise RecoveryError, unless the operator has accepted the risk ``addresses``."""
-    problem = describe_addresses(context, urls)
-    if not problem:
-        return
-    if "addresses" not in context.settings.accepted_risks:
-        raise RecoveryError(
-            f"Cannot recover through these addresses: {problem} If you are sure that each address has one node of its "
-            "own, add addresses to vault_recovery_accept_risks."
-        ).with_code(Code.SHARED_ADDRESS)
-    context.warn(f"Accepted risk: {problem}")
+    """Raise RiskError, unless each address has a node of its own or the operator accepts the risk."""
+    if problem := describe_addresses(context, urls):
+        try:
+            context.require(Risk("addresses", problem))
+        except RiskError as error:
+            error.with_code(Code.SHARED_ADDRESS)
+            raise
 
 
 def describe_addresses(context: Context, urls: Sequence[str]) -> str:

@@ -15,7 +15,7 @@ from ..engine.run import Operation
 
 _COMMAND = "'ansible-playbook -i INVENTORY custodes.security_dr.protect_vault'"
 _ACCEPT = (
-    "If the next backup is flagged, or warns about another cluster, run 'custodes snapshot --once --accept-flagged' "
+    "If the next backup is flagged, or reports another cluster, run 'custodes snapshot --once --accept-flagged' "
     "where it ran."
 )
 _MAX_LOGINS = 3

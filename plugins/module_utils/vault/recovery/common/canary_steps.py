@@ -114,8 +114,8 @@ def postcheck(context: Context) -> None:
 def _check_dependencies(context: Context) -> PostcheckResult:
     state = context.state
     snapshot = state.get("snapshot") or ChosenSnapshot()
-    # The nodes of a drill cannot reach the databases.
-    databases = not context.settings.is_drill
+    # The nodes of a drill or a rehearsal must not reach the databases.
+    databases = context.takes_over is not False
     try:
         with context.session() as client:
             found = check_cluster(client, context.nodes, snapshot, state["started_at"], databases=databases)
@@ -125,6 +125,7 @@ def _check_dependencies(context: Context) -> PostcheckResult:
     return {
         "problems": [context.hide(problem) for problem in found["problems"]],
         "fixes": found.get("fixes", []),
+        "limits": [context.hide(subject) for subject in found.get("limits", ())],
         "leases": found["leases"],
         "unchecked": [context.hide(subject) for subject in found["unchecked"]],
     }

@@ -9,7 +9,8 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from ....report.terminal import render_brief, render_lines
+from ....report.outcome import OPEN_POINTS, Outcome, judge
+from ....report.terminal import render_brief, render_lines, render_remarks
 from ..engine.context import Context
 from ..engine.procedure_options import FailoverOptions
 from ..report.builder import RunResult
@@ -32,13 +33,23 @@ def finish(context: Context) -> None:
         context.show(render_lines(report))
     context.show(render_brief(report))
     context.say([f"Record: {result['record_files'][-1]} (also .json and .md)"])
+    conclude(context, judge(report))
+
+
+def conclude(context: Context, outcome: Outcome) -> None:
+    """End a run that has shown its remarks. An open point fails it, unless a drill judges the record."""
+    context.outcome["ended"] = True
+    if not (outcome.is_success or context.settings.is_part_of_drill):
+        context.outcome.update(failed=True, msg=outcome.summarize(), error_type=OPEN_POINTS)
 
 
 def discard(context: Context) -> None:
     """End a run that had nothing to do, or that only shows the plan."""
     unlock(context)
     context.journal.discard()
-    context.outcome["ended"] = True
+    remarks = context.end_job()
+    context.show(render_remarks(remarks))
+    conclude(context, Outcome(remarks))
 
 
 def describe_situation(context: Context) -> Situation:
@@ -75,15 +86,15 @@ def end_run(context: Context, status: str, problem: str | None = None, title: st
         title,
         settings.versions,
         command,
-        settings.variable_warnings,
+        context.end_job(),
         plan,
         describe_situation(context),
     )
     result = write_record(context.journal, run_result, now)
     if not context.run.check_mode:
         result = write_metrics(settings.metrics_file, result, now)
-    for warning in result.get("warnings", ()):
-        context.warn(warning)
+    for problem in result.get("unwritten", ()):
+        context.note(problem)
     context.outcome.update(ended=True, record_files=result.get("record_files", []))
     if status == RECOVERED or not context.keeps_locks:
         unlock(context)

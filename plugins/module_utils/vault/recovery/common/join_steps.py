@@ -32,7 +32,7 @@ def join_nodes(context: Context, urls: Sequence[str], on_hang: OnHang = lambda _
         _unseal_cluster(context, urls, on_hang)
     else:
         for problem in join_empty_nodes(first, others, timeout):
-            context.warn(problem)
+            context.note(problem)
     cluster = wait_for(nodes, "serving", timeout + context.load_seconds, 0.1)
     # A sealed node reports no cluster ID. Without a manifest, a later run recognizes the cluster by this entry.
     cluster_id = next((node.cluster_id for node in cluster.nodes if node.cluster_id), None)
@@ -78,7 +78,7 @@ def unseal_node(context: Context, url: str, leader: str | None) -> None:
     """Unseal a node. If it is empty, it first joins `leader`."""
     settings = context.settings
     timeout = settings.wait_timeout + context.load_seconds
-    status = join_and_unseal(context.client(url), leader, settings.shares, timeout, context.warn, reset=True)
+    status = join_and_unseal(context.client(url), leader, settings.shares, timeout, context.report, reset=True)
     # A node that has enough key shares stays sealed for a moment while it joins.
     if status.get("sealed") and status.get("progress"):
         raise RecoveryError(

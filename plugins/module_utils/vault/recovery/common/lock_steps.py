@@ -36,9 +36,9 @@ def lock(context: Context, store: Mapping[str, Any]) -> None:
     store = _choose_encryption(context, store)
     result = cluster_lock.lock_cluster(run.holder, context.nodes, run.locks, store, force_unlock, writes=writes)
     run.store_locked = result["store"]
-    for warning in result.get("warnings", ()):
-        context.warn(warning)
-        context.record("The lock is incomplete", warning=context.hide(warning))
+    if problem := result.get("problem"):
+        context.note(problem)
+        context.record("The lock is incomplete", reason=context.hide(problem))
 
 
 def unlock(context: Context) -> None:
@@ -48,12 +48,12 @@ def unlock(context: Context) -> None:
         try:
             pod_locks.release_lease(make_kubectl(run.kubernetes), run.kubernetes["statefulset"], run.holder["id"])
         except CustodesError as error:
-            context.warn(f"Cannot remove the lock from the pods: {error}")
+            context.note(f"Cannot remove the lock from the pods: {error}")
     if run.store_locked:
         store = _choose_encryption(context, context.settings.store)
         result = cluster_lock.unlock_cluster(run.holder, store, writes=True)
-        for warning in result.get("warnings", ()):
-            context.warn(warning)
+        if problem := result.get("problem"):
+            context.note(problem)
 
 
 def _choose_encryption(context: Context, store: Mapping[str, Any]) -> Mapping[str, Any]:

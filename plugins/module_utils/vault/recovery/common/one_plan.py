@@ -16,6 +16,8 @@ from ..engine.stored import Stored
 
 DETAIL = "Detail"
 """The label of a fact that only the record, -v and --check show."""
+NOTE, RISK = "Note", "Risk"
+"""The labels of a fact that stops no run, and of a harm that a later question covers."""
 _DURATION = re.compile(r"(?: [\d.]+ (?:s|min|h|d)\b)+")
 
 

@@ -44,8 +44,9 @@ class Postcheck:
 
     Attributes:
         problems: one message for each part that does not work.
-        fixes: ``advice`` and ``command`` of those problems that have a command.
+        fixes: ``advice`` and ``command`` of each step that only the operator can take.
         unchecked: the checks that could not run, with the reason.
+        limits: those of `unchecked` that a healthy cluster and the kit's login have, too.
         leases: lease counts for each path: ``in_snapshot``, ``revoked``, and ``not_revoked`` (expired, but still
             present).
     """
@@ -56,10 +57,11 @@ class Postcheck:
         self.problems: list[str] = []
         self.fixes: list[dict[str, str]] = []
         self.unchecked: list[str] = []
+        self.limits: list[str] = []
         self.leases: list[dict[str, Any]] = []
 
     def run(self, started_at: int, namespaces: bool, databases: bool) -> dict[str, Any]:
-        """Run all checks, and return `problems`, `fixes`, `unchecked` and `leases`.
+        """Run all checks, and return the attributes.
 
         Args:
             started_at: Unix time of the start of the recovery. Leases issued later are not from the snapshot.
@@ -74,27 +76,33 @@ class Postcheck:
         mounts: list[dict[str, Any]] = []
         with self._checking("mounts and database connections"):
             mounts = self._list_mounts()
+        if "namespaces" in self._snapshot.get("key_counts", ()) or (namespaces and not self._snapshot):
+            mounts += self._list_child_mounts("")
         with self._checking("plugins of the mounts"):
             for mount in mounts:
                 self._check_mount(mount)
         if self._snapshot and self._pod_program:
             self._check_reviewers(mounts)
         for path, count in secret_leases(self._passport).items():
-            with self._checking(f"leases at {path}"):
+            with self._checking(f"leases at {path}", may_be_denied=True):
                 self._check_leases(path, count, started_at)
         for path in (mount["path"] for mount in mounts if databases and mount["type"] == "database"):
-            with self._checking(f"connections of {path}"):
+            with self._checking(f"connections of {path}", may_be_denied=True):
                 self._check_connections(path)
-        if "namespaces" in self._snapshot.get("key_counts", ()):
-            self.unchecked.append("mounts in child namespaces")
-        return {"problems": self.problems, "fixes": self.fixes, "unchecked": self.unchecked, "leases": self.leases}
+        return {name: getattr(self, name) for name in ("problems", "fixes", "unchecked", "limits", "leases")}
+
+    def _add_limit(self, subject: str) -> None:
+        self.unchecked.append(subject)
+        self.limits.append(subject)
 
     @contextmanager
-    def _checking(self, subject: str) -> Iterator[None]:
+    def _checking(self, subject: str, *, may_be_denied: bool = False) -> Iterator[None]:
+        """`may_be_denied` marks a request that a login which only reads, such as the kit's, need not be allowed."""
         try:
             yield
         except VaultPermissionError as error:
-            self.unchecked.append(f"{subject} (permission denied: {str(error).partition(' at ')[0]})")
+            add = self._add_limit if may_be_denied else self.unchecked.append
+            add(f"{subject} (permission denied: {str(error).partition(' at ')[0]})")
         except VaultError as error:
             self.unchecked.append(f"{subject} ({hide_credentials(str(error))})")
         except (LookupError, TypeError, ValueError) as error:
@@ -148,6 +156,16 @@ class Postcheck:
             self.unchecked.append("database connections (permission denied: GET sys/mounts or sys/auth)")
         return [mount for mount in recorded["mounts"] if mount["type"] != "database"]
 
+    def _list_child_mounts(self, parent: str) -> list[dict[str, Any]]:
+        """Return the mounts of all namespaces below this one, each with its full path."""
+        mounts: list[dict[str, Any]] = []
+        with self._checking(f"mounts in the child namespaces of {parent or 'the root namespace'}"):
+            for name in self._survey.keys(f"{parent}sys/namespaces"):
+                with self._checking(f"mounts in the namespace {parent}{name}"):
+                    mounts += self._survey.mounts(parent + name)
+                    mounts += self._list_child_mounts(parent + name)
+        return mounts
+
     def _check_mount(self, mount: Mapping[str, Any]) -> None:
         try:
             if is_dead(self._survey, mount):
@@ -165,7 +183,7 @@ class Postcheck:
             path, has_token = mount["path"], None
             if mount["type"] != "kubernetes" or not path.startswith("auth/"):
                 continue
-            with self._checking(f"token_reviewer_jwt of {path}"):
+            with self._checking(f"token_reviewer_jwt of {path}", may_be_denied=True):
                 has_token = self._has_reviewer_token(path)
             if has_token is False:
                 continue
@@ -178,7 +196,6 @@ class Postcheck:
                 f"{program} read -format=json -field=data {config} | "
                 f"{program} write {config} - token_reviewer_jwt=@FILE",
             )
-            self.problems.append(str(fix))
             self.fixes.append(asdict(fix))
 
     def _has_reviewer_token(self, mount: str) -> bool | None:
@@ -192,11 +209,11 @@ class Postcheck:
 
     def _check_connections(self, mount: str) -> None:
         for name in self._survey.keys(f"{mount}config"):
-            with self._checking(f"connection {mount}config/{name}"):
+            with self._checking(f"connection {mount}config/{name}", may_be_denied=True):
                 try:
                     self._survey.write(f"{mount}reset/{name}")
                     if self._survey.read(f"{mount}config/{name}").get("verify_connection") is False:
-                        self.unchecked.append(f"connection {mount}config/{name} (verify_connection is false)")
+                        self._add_limit(f"connection {mount}config/{name} (verify_connection is false)")
                 except VaultApiError as error:
                     self.problems.append(
                         f"The database connection {mount}config/{name} fails: "
@@ -206,7 +223,7 @@ class Postcheck:
 
     def _check_leases(self, path: str, count: int, started_at: int) -> None:
         if not is_root_lease_path(path):
-            self.unchecked.append(f"{count} leases at {path}")
+            self._add_limit(f"{count} leases at {path}")
             return
         lease_ids = self._survey.lease_ids(path)
         leases = map(self._survey.lease, lease_ids[:MAX_LEASE_LOOKUPS])
@@ -215,16 +232,13 @@ class Postcheck:
         revoked, expired = max(0, count - len(restored) - skipped), sum(lease["ttl"] <= 0 for lease in restored)
         self.leases.append({"path": path, "in_snapshot": count, "revoked": revoked, "not_revoked": expired})
         if skipped:
-            self.unchecked.append(f"{skipped} more leases at {path}")
+            self._add_limit(f"{skipped} more leases at {path}")
         if revoked:
-            self.problems.append(
-                f"Leases at {path}: {revoked} of {count} were revoked. The affected applications need new credentials."
-            )
+            advice = f"{revoked} of {count} were revoked. The affected applications need new credentials."
+            self.fixes.append(asdict(Fix(f"Leases at {path}: {advice}")))
         if expired:
-            self.problems.append(
-                f"Leases at {path}: {expired} of {count} are expired but not revoked yet. The cluster keeps trying to "
-                "revoke them."
-            )
+            advice = f"{expired} of {count} are expired but not revoked yet. The cluster keeps trying to revoke them."
+            self.fixes.append(asdict(Fix(f"Leases at {path}: {advice}")))
 
 
 def check_cluster(

@@ -5,36 +5,35 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Optional
+
 from ..engine import settings as names
 from ..engine.context import Context
-from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Question, Run
 from ..engine.settings import Settings
 from ..engine.step import Interview
+
+ShareTest = Callable[[Context, Sequence[str]], Optional[bool]]
+"""Returns whether the key shares are right, or None if that cannot be tested."""
 
 
 def _ask(name: str, text: str, *, is_secret: bool = True) -> Interview:
     return Interview(lambda _context: [Question(name=name, text=text, is_secret=is_secret, choices=[])])
 
 
-def _ask_for_shares(subject: str) -> Interview:
-    text = f"The recovery needs {subject}."
-    question = Question(name=names.KEY_SHARES, text=text, is_secret=True, choices=[])
-    return Interview(lambda context: [{**question, "key_threshold": context.run.key_threshold}])
+def ask_for_shares(subject: str, test: ShareTest = lambda _context, _shares: None) -> Interview:
+    """Return the question for key shares. It is repeated while `test` returns False."""
 
+    def list_questions(context: Context) -> list[Question]:
+        question = Question(name=names.KEY_SHARES, text=f"The recovery needs {subject}.", is_secret=True, choices=[])
+        return [{**question, "key_threshold": context.run.key_threshold, "are_right": partial(test, context)}]
 
-def _ask_for_site(context: Context) -> list[Question]:
-    text = f"Type site-{context.settings.get(FailoverOptions).to} to carry out this plan"
-    return [Question(name=names.CONFIRMATION, text=text, is_secret=False, choices=[])]
+    return Interview(list_questions)
 
 
 AGE_KEY = _ask(names.AGE_KEY, "Enter the private age key that decrypts the snapshots, or paste its file")
-CONFIRMATION = Interview(_ask_for_site)
-LEASES = _ask(
-    names.LEASES,
-    "The restored cluster will revoke these leases, unless you block its access first. To continue, type yes",
-    is_secret=False,
-)
 LOGIN = _ask(
     names.LOGIN,
     "These nodes cannot generate a root token from key shares. To verify the restored cluster, enter a token that "
@@ -45,12 +44,7 @@ PROMOTER = _ask(
     names.PROMOTER,
     "Enter a token with 'update' on sys/storage/raft/promote, or nothing to promote the nodes yourself later",
 )
-KEY_SHARES = _ask_for_shares(
-    "the key shares (unseal keys or recovery keys) of the cluster that the snapshot was taken from"
-)
-RECOVERY_SHARES = _ask_for_shares("the recovery key shares that were valid when the escrow snapshot was made")
-OWN_SHARES = _ask_for_shares("the key shares of this cluster")
-UNSEAL_SHARES = _ask_for_shares("the key shares that unseal this cluster today")
+OWN_SHARES = ask_for_shares("the key shares of this cluster")
 
 
 def lacks_key_shares(run: Run, settings: Settings) -> bool:

@@ -15,7 +15,11 @@ from ..report.record import REDUNDANCY_STEP
 
 def record_redundancy(context: Context, voters: int, problem: str) -> None:
     """Record that the cluster tolerates the loss of a node, unless there is a problem."""
-    context.record(REDUNDANCY_STEP, {"redundant": not problem}, voters=voters, problem=problem)
+    settings = context.settings
+    # A drill and a login in a child namespace do not wait for the votes.
+    has_waited = settings.redundancy_timeout > 0 and not (settings.is_drill or settings.login_namespace)
+    is_open = bool(problem) and has_waited and len(context.nodes) > 2
+    context.record(REDUNDANCY_STEP, {"redundant": not problem}, voters=voters, problem=problem, is_open=is_open)
 
 
 def await_voters(context: Context, timeout: float) -> tuple[int, str]:

@@ -51,7 +51,7 @@ def lock_cluster(
         writes: False for check mode, which reads the locks but does not create one.
 
     Returns:
-        A dict. ``store`` is whether the store was locked. ``warnings`` explains why a lock could not be acquired.
+        A dict. ``store`` is whether the store was locked. ``problem`` explains why the lock is incomplete.
 
     Raises:
         RecoveryError: another recovery holds a lock.
@@ -80,8 +80,8 @@ def lock_cluster(
             with isolate_store(opened):
                 unread = lock_store(opened, holder, nodes, force_unlock, datetime.now(timezone.utc), writes=writes)
             if unread:
-                warning = f"Cannot read a lock in the store: {unread} Another recovery may be running. {_ADVICE}"
-                return {"store": writes, "warnings": [warning]}
+                problem = f"Cannot read a lock in the store: {unread} Another recovery may be running. {_ADVICE}"
+                return {"store": writes, "problem": problem}
             return {"store": writes}
     except FileError as error:
         reasons.append(str(error))
@@ -91,7 +91,7 @@ def lock_cluster(
     explanation = "; ".join(reason.rstrip(".") for reason in reasons)
     return {
         "store": False,
-        "warnings": [f"The lock is incomplete: {explanation}. {source} could still start a recovery. {_ADVICE}"],
+        "problem": f"The lock is incomplete: {explanation}. {source} could still start a recovery. {_ADVICE}",
     }
 
 
@@ -144,16 +144,14 @@ def _refuse_if_locked(
 
 
 def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any], *, writes: bool) -> dict[str, Any]:
-    """Remove the lock from the snapshot store. A failure is only a warning, because the recovery has ended."""
+    """Remove the lock from the snapshot store. A failure is returned as ``problem``, because the lock expires."""
     try:
         if writes:
             opened = open_store(store)
             with isolate_store(opened):
                 unlock_store(opened, holder)
     except FileError as error:
-        return {
-            "warnings": [(f"Cannot remove the lock from the snapshot store (the lock expires after 24 hours): {error}")]
-        }
+        return {"problem": f"Cannot remove the lock from the snapshot store (the lock expires after 24 hours): {error}"}
     return {}
 
 

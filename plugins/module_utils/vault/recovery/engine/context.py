@@ -20,6 +20,8 @@ from ....base.hiding.redaction import Redactor, list_values, mask_values
 from ....base.hiding.secret_patterns import STORE_SECRETS
 from ....base.hiding.secret_values import clean_secret
 from ....base.text import escape_message, escape_result
+from ....report.model import Fix, Note, OpenPoint, Remark
+from ....report.risks import Consent, Risk
 from ....report.terminal import Line
 from ....vault_api.client import VaultClient
 from ....vault_api.connection import Connection
@@ -66,6 +68,8 @@ class Terminal:
     """The operator's screen and keyboard.
 
     Attributes:
+        report: adds an open point or a note to the result of the job.
+        end_job: returns the remarks of all tasks, which the caller then shows.
         highlight: shows a line in a color. Without it, the line is ordinary text.
         is_verbose: the operator wants the details, which otherwise only the record has.
         ask: returns the answer, or None if no operator can answer.
@@ -73,7 +77,9 @@ class Terminal:
     """
 
     say: Callable[[str], None]
-    warn: Callable[[str], None]
+    report: Callable[[Remark], None]
+    end_job: Callable[[], list[Remark]] = list
+    consent: Consent = Consent()  # noqa: RUF009 - it is frozen
     highlight: Callable[[str, str], None] | None = None
     is_verbose: bool = False
     ask: Callable[[Question], str | None] = lambda _question: None
@@ -232,10 +238,9 @@ class Context:
                 if restore == "done" or self.state.get("restore") != "done":
                     revoke(VaultClient(leader.connection, token))
             except VaultError as error:
-                self.warn(
-                    f"Cannot revoke a root token that this recovery generated ({error}). Find the token with 'vault "
-                    "list auth/token/accessors' and revoke it by its accessor."
-                )
+                text = f"Cannot revoke a root token that this recovery generated ({error})."
+                advice = "Find the token with 'vault list auth/token/accessors' and revoke it by its accessor."
+                self.report(OpenPoint(text, Fix(advice)))
 
     @cached_property
     def logins(self) -> LoginHistory:
@@ -272,9 +277,30 @@ class Context:
             else:
                 self.say([line.text])
 
-    def warn(self, message: str) -> None:
-        """Show a warning to the operator."""
-        self.terminal.warn(self.hide(message))
+    def report(self, remark: Remark) -> None:
+        """Add an open point or a note to the result, without its secrets."""
+        self.terminal.report(replace(remark, text=self.hide(remark.text)))
+
+    def note(self, text: str) -> None:
+        """Add a note to the result."""
+        self.report(Note(text))
+
+    def require(self, *risks: Risk) -> None:
+        """Return if the operator accepts the risks. A run asks about each name once. Raises RiskError."""
+        own = self.settings.consents
+        consent = replace(
+            self.terminal.consent,
+            read=lambda variable: own[variable] if variable in own else self.terminal.consent.read(variable),
+            report=self.terminal.report,
+            is_plan=self.run.check_mode,
+        )
+        new = [replace(risk, text=self.hide(risk.text)) for risk in risks if risk.name not in self.run.settled_risks]
+        consent.require(*new)
+        self.run.settled_risks += [risk.name for risk in new]
+
+    def end_job(self) -> list[Remark]:
+        """Return the remarks of all tasks. In a drill, they wait for the drill's own result."""
+        return [] if self.settings.is_part_of_drill else self.terminal.end_job()
 
     def hide(self, message: object) -> str:
         """Return a message or an error without secrets."""

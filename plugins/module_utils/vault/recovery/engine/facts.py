@@ -10,12 +10,13 @@ from typing import Any, TypedDict
 from ...snapshot.chosen import ChosenSnapshot
 
 
-class _Fixes(TypedDict, total=False):
+class _ForOperator(TypedDict, total=False):
     fixes: list[dict[str, str]]
+    limits: list[str]
 
 
-class PostcheckResult(_Fixes):
-    """The findings about the restored cluster. `fixes` has the advice and the command of some problems."""
+class PostcheckResult(_ForOperator):
+    """The findings about the restored cluster. See `postcheck.Postcheck`."""
 
     problems: list[str]
     unchecked: list[str]
@@ -44,6 +45,7 @@ class Rebuild(TypedDict, total=False):
         ca_file: the file in the recovery directory that verifies the nodes, or "" for the system's CAs.
         temporary_ca, chains, requests: empty unless hosts have temporary certificates.
         actions, command: what the operator must do about the certificates, and the command for it.
+        has_certificate_problem: the run has tried to install real certificates, and has failed.
         todo: what the operator must set up around the new servers.
         is_installing: Helm has begun to install the release of the pods, and has not finished.
     """
@@ -57,6 +59,7 @@ class Rebuild(TypedDict, total=False):
     requests: dict[str, list[str]]
     actions: list[str]
     command: str
+    has_certificate_problem: bool
 
 
 class Failover(TypedDict, total=False):

@@ -135,7 +135,7 @@ def _note_failure(procedure: Procedure, context: Context, step: BaseStep, error:
         raise RecoveryError(f"{first.message} Then the report failed, too: {error}") from error
     failure = context.run.failure = procedure.explain(context, step, error)
     if failure.needs_logs:
-        context.warn(f"Step {step.number} has failed. The playbook reads the logs, and then reports the error.")
+        context.say([f"Step {step.number} has failed. The playbook reads the logs, and then reports the error."])
 
 
 def _describe(procedure: Procedure, context: Context, through: int) -> dict[str, Any]:

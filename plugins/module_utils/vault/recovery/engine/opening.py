@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 from ....base.disk.service_paths import make_work_directory
 from ....base.errors import RecoveryError
 from ....base.playbooks import playbook_lock, runner
+from ....report.model import Fix, Note
 from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.pods.statefulset import open_statefulset
 from ....vault_api.route import Route
@@ -71,14 +72,13 @@ def start(
     directory = Path(settings.directory)
     # A drill never resumes, and its locks do not depend on the journal.
     if not settings.is_drill and (loss := runner.explain_loss(directory)):
-        terminal.warn(
+        text = (
             f"The journal in {directory} may be lost with this job: {loss}. If the job fails, the next one cannot "
-            f"resume it, and may find the nodes locked. Set {settings.directory_variable} to an absolute path on a "
-            "persistent volume."
+            "resume it, and may find the nodes locked."
         )
-    request = settle_namesake(
-        settings.request, settings.namesake, settings.stores, lambda note: terminal.warn(str(note))
-    )
+        advice = f"Set {settings.directory_variable} to an absolute path on a persistent volume."
+        terminal.report(Note(text, Fix(advice)))
+    request = settle_namesake(settings.request, settings.namesake, settings.stores, terminal.report)
     lock_id = settings.get(DrillOptions).lock_id if settings.is_drill else ""
     opened = open_journal(directory, nodes, datetime.now(timezone.utc), lock_id, writes=not check_mode)
     run = Run(
@@ -98,7 +98,7 @@ def start(
     context.use_facts()
     context.save({"nodes": nodes})
     if opened.was_old:
-        context.warn(
+        context.note(
             f"This run resumes the unfinished recovery of {context.state['started_at']}, which may have changed nodes. "
             f"If that incident is over, move journal.json in {directory} to another directory."
         )

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypedDict
 
@@ -23,12 +24,14 @@ class Operation(TypedDict):
 
 class _OptionalQuestion(TypedDict, total=False):
     key_threshold: int
+    are_right: Callable[[Sequence[str]], bool | None]
 
 
 class Question(_OptionalQuestion):
     """A question of an `Interview`.
 
-    If it has `choices`, the answer is one of them. With `key_threshold`, it collects that number of key shares.
+    If it has `choices`, the answer is one of them. With `key_threshold`, it collects that number of key shares,
+    and tests them with `are_right`.
     """
 
     name: str
@@ -85,6 +88,7 @@ class Run(Stored):
         locks: the last results of `lock_node` or `lock_pods`, each with its host or pod in ``item``.
         locked_hosts: the hosts that the playbook has to unlock.
         host_settings: the `Operation.settings` of each host.
+        settled_risks: the names of the risks that the operator has accepted, or that check mode has reported.
         preparations: a sentence for each change of a host that touches no data. A failure reports them.
         action, seal_type, key_threshold: the plan's action, the seal of the nodes, and the key shares that they need.
     """
@@ -109,6 +113,7 @@ class Run(Stored):
     locked_hosts: list[str] = field(default_factory=list)
     store_locked: bool = False
     host_settings: dict[str, dict[str, str]] = field(default_factory=dict)
+    settled_risks: list[str] = field(default_factory=list)
     preparations: list[str] = field(default_factory=list)
     action: str | None = None
     seal_type: str | None = None

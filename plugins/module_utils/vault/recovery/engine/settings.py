@@ -20,7 +20,13 @@ from ...catalog.choice import CANDIDATES
 from ...catalog.escrows import locate_escrow
 from ...catalog.request import LATEST, Request
 from ...catalog.sources import read_request
-from .procedure_options import DrillOptions, FailoverOptions, ProcedureOptions, QuorumOptions, RestoreOptions
+from .procedure_options import (
+    DrillOptions,
+    FailoverOptions,
+    ProcedureOptions,
+    QuorumOptions,
+    RestoreOptions,
+)
 
 _Options = TypeVar("_Options", bound=ProcedureOptions)
 
@@ -32,7 +38,7 @@ AUTH_OPTIONS = (
 
 # The names of answers in `Settings.typed`.
 AGE_KEY, KEY_SHARES, LOGIN, PROMOTER = "age_key", "key_shares", "login", "promoter"
-CONFIRMATION, LEASES, TAKEOVER_KEYS = "confirmation", "leases", "takeover_keys"
+TAKEOVER_KEYS = "takeover_keys"
 TARGET_TOKEN = "target_token"  # noqa: S105 - the name of a question
 PKI_TOKEN = "signer"  # noqa: S105 - the name of a question
 
@@ -69,7 +75,6 @@ class Settings:
         ask_token: the variable vault_ask_token: the login only reads, so a write needs a token from the operator.
         binary: the variable vault_binary.
         inventories, is_in_kit: how ansible-playbook was called, for a command that addresses the same nodes.
-        variable_warnings: those of the playbook's first task, which the result repeats.
         typed: the answer to each `Question` by its name, which is None without a terminal.
     """
 
@@ -121,7 +126,6 @@ class Settings:
     ask_token: bool = False
     inventories: list[str] = field(default_factory=list)
     is_in_kit: bool = False
-    variable_warnings: list[str] = field(default_factory=list)
     typed: dict[str, Any] = field(default_factory=dict)
     versions: dict[str, str] = field(default_factory=dict)
 
@@ -140,6 +144,11 @@ class Settings:
     def is_drill(self) -> bool:
         """Whether the nodes are an isolated copy."""
         return isinstance(self.procedure, DrillOptions)
+
+    @property
+    def is_part_of_drill(self) -> bool:
+        """Whether a drill judges the record. Only a drill restricts a failover to the planned case."""
+        return self.is_drill or (isinstance(self.procedure, FailoverOptions) and self.procedure.planned_only)
 
     @property
     def is_quorum(self) -> bool:
@@ -216,9 +225,15 @@ class Settings:
         return self.namespace or self.login_namespace
 
     @property
-    def accepted_risks(self) -> list[str]:
-        """The kinds of accepted risks. The nodes of a drill cannot reach the databases, so they revoke no leases."""
-        return [kind for kind in ",".join([*self.accept_risks, "leases" if self.is_drill else ""]).split(",") if kind]
+    def consents(self) -> dict[str, object]:
+        """The values of the recovery's own variables that accept a risk."""
+        values: dict[str, object] = {
+            "vault_recovery_accept_risks": ",".join(self.accept_risks),
+            "vault_recovery_allow_audit_removal": self.allow_audit_removal,
+        }
+        if isinstance(self.procedure, FailoverOptions):
+            values["vault_failover_confirm"] = self.procedure.confirm.lower()
+        return values
 
     def list_node_hosts(self) -> list[str]:
         """Return the hosts whose nodes this run addresses. The request to a copy must not go through production."""
@@ -337,8 +352,6 @@ class Settings:
                 f"and not {', '.join(map(repr, others))}. Revoke other leases instead: without its lease, a database "
                 "account would stay permanently."
             )
-        if kinds := ", ".join(sorted(set(self.accepted_risks) - set(STOPPING_RISKS))):
-            yield f"vault_recovery_accept_risks has unknown kinds: {kinds}. Use {', '.join(STOPPING_RISKS)}."
 
 
 def needs_age_key(store: Mapping[str, Any]) -> bool:
@@ -384,7 +397,3 @@ def normalize_lists(options: Mapping[str, Any]) -> dict[str, Any]:
     if isinstance(paths := lists.get("drop_leases", options.get("drop_leases")), list):
         lists["drop_leases"] = [str(path).strip("/ ") for path in paths]
     return {**options, **lists}
-
-
-STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock", "addresses", "plugins")
-"""Kinds of risks that can stop a recovery until the operator accepts them."""

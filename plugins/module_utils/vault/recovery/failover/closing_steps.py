@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from ....base.errors import RecoveryError
+from ....report.model import Fix, OpenPoint
 from ...node.check_results import PASSED
 from ..engine.context import Context
 from ..engine.operations import format_backups
@@ -106,10 +107,11 @@ def _list_actions(context: Context) -> list[str]:
     if lost:
         actions.append(f"Keep {', '.join(lost)} switched off. If they return, they must be stopped. {RUNBOOK}")
     if running := list_running(context, lost):
-        actions.append(
-            f"The server on {', '.join(running)} is running now, and may accept writes that the active site never "
-            f"gets. Run this playbook again without vault_failover_lost, so that it stops that server. {RUNBOOK}"
+        text = (
+            f"The server on {', '.join(running)} is running now, and may accept writes that the active site never gets."
         )
+        advice = f"Run this playbook again without vault_failover_lost, so that it stops that server. {RUNBOOK}"
+        context.report(OpenPoint(text, Fix(advice)))
     return actions
 
 

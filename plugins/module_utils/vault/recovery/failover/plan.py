@@ -54,10 +54,10 @@ class SitePlan(Stored):
         return is_same_case and all(getattr(self, name) == getattr(other, name) for name in fields)
 
 
-def make_plan(sites: Sites, *, accepts_seal: bool, has_other_snapshot: bool) -> SitePlan:
+def make_plan(sites: Sites, *, has_other_snapshot: bool) -> SitePlan:
     """Return the plan. Raises RecoveryError with every reason against it. See `find_problems` for the arguments."""
     case = choose_case(sites)
-    if problems := find_problems(sites, case, accepts_seal=accepts_seal, has_other_snapshot=has_other_snapshot):
+    if problems := find_problems(sites, case, has_other_snapshot=has_other_snapshot):
         raise RecoveryError(f"Cannot make {sites.site} active:\n- " + "\n- ".join(problems))
     to_reset = [member for member in sites.target if sites.is_outdated(member)]
     to_start = [member for member in sites.target if member in to_reset or not member.report["running"]]

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 
 from ....report.model import Fact
 from ....vault_api.sites.record import get_other
+from ..common.one_plan import RISK, label
 from .cases import AlreadyActive, RestoreStaged, promotes_copy, takes_last_snapshot
 from .plan import SitePlan
 from .sites import name_site
@@ -20,8 +21,11 @@ def describe(plan: SitePlan, to: str, age: str) -> list[Fact]:
     old_site = name_site(get_other(to))
     steps = _list_steps(plan, site, old_site, age)
     numbered = [Fact(f"Step {number}", step) for number, step in enumerate(steps, 1)]
-    warnings = [Fact("WARNING", warning) for warning in _list_warnings(plan, site, old_site)]
-    return [Fact("Data", _describe_kind(plan, site, old_site)), *numbered, *warnings]
+    return [
+        Fact("Data", _describe_kind(plan, site, old_site)),
+        *numbered,
+        *label(RISK, _list_harms(plan, site, old_site)),
+    ]
 
 
 def _describe_kind(plan: SitePlan, site: str, old_site: str) -> str:
@@ -63,7 +67,7 @@ def _list_steps(plan: SitePlan, site: str, old_site: str, age: str) -> Iterator[
     yield "read the canaries, run vault_failover_command if it is set, and write the record"
 
 
-def _list_warnings(plan: SitePlan, site: str, old_site: str) -> Iterator[str]:
+def _list_harms(plan: SitePlan, site: str, old_site: str) -> Iterator[str]:
     count = len(plan.voters)
     if plan.left_out or count < 3:
         without = f"without {', '.join(plan.left_out)}, " if plan.left_out else ""

@@ -11,6 +11,7 @@ from typing import Any
 from ....base.disk.paths import make_directory
 from ....base.errors import RecoveryError
 from ....report.model import Fact
+from ....report.risks import Risk, Setting
 from ....vault_api.nodes.health import read_autopilot
 from ....vault_api.products import OPENBAO, VAULT
 from ....vault_api.sites import voters
@@ -23,7 +24,6 @@ from ..engine.facts import Failover
 from ..engine.operations import get_host, make_timestamp, read_ca
 from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Operation
-from ..engine.settings import CONFIRMATION
 from ..report.summary import describe_age
 from . import leader_checks
 from .cases import AlreadyActive, MoveVotes, Promote, promotes_copy, takes_last_snapshot
@@ -31,8 +31,9 @@ from .observation import note_silent_hosts, observe_sites
 from .plan import SitePlan, make_plan
 from .plan_summary import describe
 from .progress import get_facts, get_node_ids, get_plan, get_progress, list_others, list_target
+from .refusals import find_seal_risks
 from .site_requests import on_host
-from .sites import Sites
+from .sites import Sites, name_site
 from .snapshot_steps import asks_for_age_key, describe_choice, get_staged_age
 
 
@@ -75,7 +76,7 @@ def request_unblock(context: Context) -> list[Operation]:
 def _make_plan(context: Context, sites: Sites) -> SitePlan:
     settings = context.settings
     has_other_snapshot = bool(settings.store) or settings.request.kind is not Kind.LATEST
-    return make_plan(sites, accepts_seal="seal_key" in settings.accepted_risks, has_other_snapshot=has_other_snapshot)
+    return make_plan(sites, has_other_snapshot=has_other_snapshot)
 
 
 def plan(context: Context) -> None:
@@ -109,6 +110,7 @@ def plan(context: Context) -> None:
         facts.append(Fact(label, f"Seal key on {member.name}: {seal['result']}. {seal['detail']}"))
     one_plan.show(context, f"Make {sites.site} the active site", facts)
     one_plan.add_key_shares(context)
+    context.require(*find_seal_risks(sites, found.case))
 
 
 def _check_cluster(context: Context) -> bool:
@@ -156,6 +158,7 @@ def confirm(context: Context) -> None:
     found = _make_plan(context, sites)
     if not found.changes_the_same(get_plan(context)):
         raise RecoveryError("The sites have changed since the plan. Run the playbook again to see the new plan.")
+    context.require(*find_seal_risks(sites, found.case))
     get_progress(context).leader = sites.leader.name if sites.leader else ""
     context.run.host_settings = {member.name: _describe_host(dict(member.report)) for member in sites.target}
     facts = _collect_facts(context, sites, found)
@@ -168,14 +171,18 @@ def confirm(context: Context) -> None:
     )
 
 
+def ask_consent(context: Context) -> None:
+    """Raise RiskError unless the operator confirms the plan, with the harms that it lists."""
+    to = context.settings.get(FailoverOptions).to
+    text = f"The run makes {name_site(to)} the active site, as the plan describes."
+    context.require(
+        Risk(f"change_site:{to}", text, setting=Setting("vault_failover_confirm", f"site-{to}"), is_purpose=True)
+    )
+
+
 def _check_answers(context: Context) -> None:
+    ask_consent(context)
     settings = context.settings
-    expected = f"site-{settings.get(FailoverOptions).to}"
-    answer = settings.get(FailoverOptions).confirm or settings.typed.get(CONFIRMATION) or ""
-    if answer.strip().lower() != expected:
-        raise RecoveryError(
-            f"Cannot continue without a confirmation. Type {expected}, or set vault_failover_confirm to it."
-        )
     threshold = context.run.key_threshold
     if threshold:
         settings.check_shares()

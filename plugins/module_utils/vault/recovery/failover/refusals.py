@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from ....report.risks import Risk
 from ....vault_api.sites.record import GROUPS
 from ...node.check_results import FAILED
 from .cases import AlreadyActive, Case, HandOver, RestoreStaged, promotes_copy
@@ -15,11 +16,10 @@ from .sites import Member, Sites, list_names, name_site
 RUNBOOK = "See the runbook vault-site-lost.md."
 
 
-def find_problems(sites: Sites, case: Case, *, accepts_seal: bool, has_other_snapshot: bool) -> list[str]:
+def find_problems(sites: Sites, case: Case, *, has_other_snapshot: bool) -> list[str]:
     """Return every reason against carrying out this case.
 
     Args:
-        accepts_seal: the operator accepts that a host may be unable to use the seal key.
         has_other_snapshot: a store or a file can replace a missing staged snapshot.
     """
     # The other checks need the reports of the hosts.
@@ -33,8 +33,6 @@ def find_problems(sites: Sites, case: Case, *, accepts_seal: bool, has_other_sna
         problems += _check_cluster_ids(sites)
     if case.fences:
         problems += _check_fence(sites, case)
-    if not accepts_seal and not isinstance(case, AlreadyActive):
-        problems += _check_seal(sites)
     return problems
 
 
@@ -175,11 +173,9 @@ def _check_fence(sites: Sites, case: Case) -> Iterator[str]:
         yield f"{_join(lacking)} lack the program nft. Install the package nftables there."
 
 
-def _check_seal(sites: Sites) -> Iterator[str]:
-    for member in sites.target:
+def find_seal_risks(sites: Sites, case: Case) -> Iterator[Risk]:
+    """Yield a risk for each host that is to become active, and cannot use the seal key."""
+    for member in () if isinstance(case, AlreadyActive) else sites.target:
         seal = member.report["seal"]
         if seal["result"] == FAILED:
-            yield (
-                f"{member.name} cannot use the seal key: {seal['detail'].rstrip('.')}. To continue anyway, add "
-                "seal_key to vault_recovery_accept_risks."
-            )
+            yield Risk("seal_key", f"{member.name} cannot use the seal key: {seal['detail'].rstrip('.')}.")

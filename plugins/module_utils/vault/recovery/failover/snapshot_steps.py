@@ -112,7 +112,7 @@ def describe_choice(context: Context) -> list[str]:
     else:
         reason = "The staged snapshot is older than the RPO objective."
     if any(map(needs_age_key, stores)) and not asks_for_age_key(context):
-        return [f"WARNING: vault_store is encrypted. {reason} For a newer one, set vault_recovery_age_identity."]
+        return [f"vault_store is encrypted. {reason} For a newer one, set vault_recovery_age_identity."]
     return [f"{reason} If the store has a newer one, the failover restores that."]
 
 
@@ -140,7 +140,7 @@ def _choose_or_use_staged(context: Context, settings: Settings) -> None:
     except CustodesError as error:
         if not settings.other_stores or not _is_store_optional(context):
             raise
-        context.warn(f"The failover uses the staged snapshot, although vault_store may have a newer one. {error}")
+        context.note(f"The failover uses the staged snapshot, although vault_store may have a newer one. {error}")
         restore_preflight.choose(replace(context, settings=_point_to_snapshot(context, [])))
 
 

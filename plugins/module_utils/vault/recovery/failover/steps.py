@@ -25,8 +25,8 @@ class Step(BaseStep):
         1, require("let the clients back in"), on_sites("Let the clients back in", preflight_steps.request_unblock)
     )
     PLAN_SITES = Work(2, preflight_steps.plan)
-    ASK_CONFIRMATION = Work(2, need=prompts.CONFIRMATION)
-    ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
+    ASK_CONFIRMATION = Work(2, preflight_steps.ask_consent)
+    ASK_KEY_SHARES = Work(2, need=prompts.OWN_SHARES)
     INSPECT_SITES_AGAIN = Work(
         2, preflight_steps.note_inspection, on_sites("Inspect both sites again", preflight_steps.request_inspection)
     )

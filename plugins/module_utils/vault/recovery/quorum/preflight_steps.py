@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import Any
 
 from ....base.errors import CustodesError, QuorumError
-from ....report.model import CAUTION, Fact
+from ....report.model import Fact
 from ....vault_api.client import VaultClient
 from ..common import lock_steps, one_plan
 from ..common.address_check import check_addresses
@@ -107,7 +107,7 @@ def _describe_plan(found: Plan) -> list[Fact]:
     if found.action == RECOVER:
         steps.append(f"Create a cluster of these survivors: {', '.join(found.survivors)}")
     steps.append(f"Rejoin these lost nodes: {to_rejoin}")
-    return one_plan.label("Nodes", steps) + one_plan.label(CAUTION, found.follow_ups)
+    return one_plan.label("Nodes", steps) + one_plan.label("Later", found.follow_ups)
 
 
 def count_key_shares(context: Context) -> None:

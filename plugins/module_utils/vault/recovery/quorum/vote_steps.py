@@ -29,10 +29,10 @@ def promote(context: Context, login: Mapping[str, Any] | None = None) -> None:
             operator.promote(client, _list_planned_voters(context), 30.0)
         progress.voter_problem = ""
     except CustodesError as error:
-        # The cluster serves requests, so this is only a warning in the record.
+        # The cluster serves requests, so the run goes on.
         progress.voter_problem = context.hide(error)
         if context.settings.ask_token and not login:
-            context.warn(str(error))
+            context.say([progress.voter_problem])
 
 
 def promote_with_token(context: Context) -> None:

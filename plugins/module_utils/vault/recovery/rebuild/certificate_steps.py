@@ -135,3 +135,4 @@ def _require_action(context: Context, problem: str) -> None:
     ]
     context.state["rebuild"]["actions"] = [" ".join(filter(None, sentences))]
     context.state["rebuild"]["command"] = command + files
+    context.state["rebuild"]["has_certificate_problem"] = bool(problem)

@@ -42,8 +42,6 @@ def decide(context: Context) -> BaseStep | None:
 def _before_choice(context: Context) -> Iterator[Step]:
     if _checks_kit(context):
         yield Step.CHECK_KIT
-    if _asks_about_kit(context):
-        yield Step.ASK_OLD_KIT
 
 
 def _before_restore(context: Context) -> Iterator[Step]:
@@ -101,8 +99,6 @@ def _build(context: Context, *changes: Step) -> Iterator[Step]:
     if lease_steps.is_needed(context.state, context.settings):
         yield Step.DROP_LEASES_EARLY
     yield Step.CHECK_RISKS_EARLY
-    if restore.lease_refusal:
-        yield Step.ASK_LEASES_EARLY
     if context.run.check_mode:
         yield Step.END_WITH_PLAN
         return
@@ -125,12 +121,6 @@ def _checks_kit(context: Context) -> bool:
     # Even with a snapshot file, a takeover installs the kit's settings.
     has_kit_store = settings.store and context.journal.get(KitRun).edition
     return bool(settings.from_store or has_kit_store)
-
-
-def _asks_about_kit(context: Context) -> bool:
-    may_be_production = context.takes_over is not False and not context.run.check_mode
-    is_undecided = not context.journal.may_have_changed_nodes()
-    return context.journal.get(KitRun).is_old and may_be_production and is_undecided
 
 
 def _moves_backups(context: Context) -> bool:

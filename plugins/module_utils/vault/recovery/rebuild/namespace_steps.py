@@ -18,10 +18,13 @@ from ....base.hiding.command_output import hide_in_output
 from ....net import helm
 from ....net.kubectl import Kubectl
 from ....net.kubernetes_objects import get_field, get_phase
+from ....report.model import Fix, OpenPoint
+from ....report.risks import Risk
 from ....vault_api.nodes.cluster import wait_for
 from ....vault_api.pods.statefulset import make_kubectl, pin_context
 from ...kit.namespace import CHART, VALUES, SavedNamespace, read_private
 from ...snapshot.passport import get_passport
+from ..common import one_plan
 from ..common.one_plan import label
 from ..engine.context import Context
 from ..engine.settings import Settings
@@ -40,7 +43,7 @@ def survey(settings: Settings, kit: Path, saved: SavedNamespace) -> tuple[Settin
     kubectl = pin_context(replace(kubectl, context=None) if is_context_lost else kubectl)
     found = kubectl.get(f"statefulset/{name}", schema=dict)
     progress = NamespaceRun(str(kit), saved.release, saved.chart, saved.needs, saved.cronjob_needs)
-    progress.namespace, progress.warnings = saved.namespace, saved.warnings
+    progress.namespace, progress.gaps = saved.namespace, saved.warnings
     progress.lost_context = saved.context if is_context_lost else ""
     if found is None:
         _require_release(kubectl, name, saved)
@@ -94,12 +97,12 @@ def plan(context: Context) -> None:
         context.run.key_threshold = get_passport(context.state["chosen"])["threshold"]
     moved = _render_moved(context) if shutil.which("helm") else None
     plan_steps.show(context, _locate(kubectl), label("Pods", _iter_plan(context, moved)))
-    for warning in progress.warnings:
-        context.warn(f"When protect_vault saved the release, it reported: {warning}")
+    gaps = [f"When protect_vault saved the release, it reported: {gap}" for gap in progress.gaps]
+    one_plan.add(context, label(one_plan.NOTE, gaps))
     if problems := " ".join(_iter_problems(context, moved)):
         if not context.run.check_mode:
             raise RecoveryError(f"Cannot install the release {progress.release}. {problems}")
-        context.warn(f"The recovery would stop. {problems}")
+        context.report(OpenPoint(f"The recovery would stop. {problems}"))
 
 
 def _read_release(context: Context) -> tuple[dict[str, Any], dict[str, Any]]:
@@ -148,7 +151,7 @@ def _iter_problems(context: Context, moved: MovedRelease | None) -> Iterator[str
     progress, kubectl = context.journal.get(NamespaceRun), _get_kubectl(context)
     found = {name: _look_up(kubectl, name) for name in progress.needs}
     if unchecked := ", ".join(name for name in found if found[name] == {}):
-        context.warn(f"Cannot check that these objects exist, because this user may not read them: {unchecked}.")
+        context.note(f"Cannot check that these objects exist, because this user may not read them: {unchecked}.")
     if missing := ", ".join(name for name in found if found[name] is None):
         subject = "the namespace and these objects" if progress.creates_namespace else "these objects"
         yield f"The pods need {missing} in {_locate(kubectl)}. Create {subject}, and run this again."
@@ -166,13 +169,19 @@ def _iter_problems(context: Context, moved: MovedRelease | None) -> Iterator[str
 
 
 def check_consent(context: Context) -> None:
-    """Fail unless an answer or a variable allows the installation."""
-    if not questions.may_install(context):
-        raise RecoveryError(
-            f"The installation in {_locate(_get_kubectl(context))} is not confirmed. Answer yes, or deploy the server "
-            "yourself. Without a terminal, set vault_recovery_takeover to true, or to false for a rehearsal. "
-            "If that is not the kit's context, also name it in vault_recovery_kubernetes."
-        )
+    """Raise RiskError, unless the operator agrees to the installation, or has set the purpose of the run instead."""
+    progress, kubectl = context.journal.get(NamespaceRun), _get_kubectl(context)
+    name, text = (
+        f"install_release:{kubectl.context or ''}",
+        f"The run installs {progress.release} in {_locate(kubectl)}.",
+    )
+    if progress.lost_context:
+        # The current context may be any cluster, and the values can have secrets.
+        text += f" The kit's context is {progress.lost_context}."
+        context.require(Risk(name, text, Fix("To choose a context, name it in vault_recovery_kubernetes.")))
+    elif context.takes_over is None:
+        advice = "Without a terminal, set vault_recovery_takeover to true, or to false for a rehearsal."
+        context.require(Risk(name, text, Fix(advice), is_purpose=True))
 
 
 def install(context: Context) -> None:

@@ -96,7 +96,7 @@ def _download(context: Context) -> None:
         try:
             progress.files[sha256] = str(download(context.settings.stores, sha256, entry["size"], directory))
         except StoreError as error:
-            context.warn(f"The saved {entry['path']} is unusable. {error}")
+            context.note(f"The saved {entry['path']} is unusable. {error}")
 
 
 def list_available(progress: RebuildRun, host: str) -> list[str]:
@@ -148,7 +148,7 @@ def show(context: Context, target: str, facts: Iterable[Fact]) -> None:
     """Show the plan of a run that builds its servers."""
     one_plan.show(context, name_recovery(context, target), [*iter_data(context), *facts])
     one_plan.add_key_shares(context)
-    preflight_steps.show_risks(context, find_risks(context.state["chosen"], {}, {}, time.time()))
+    preflight_steps.show_findings(context, find_risks(context.state["chosen"], {}, {}, time.time()))
     one_plan.add(context, _iter_purposes(context))
 
 

@@ -76,7 +76,6 @@ class KitRun(Stored):
 
     edition: dict[str, Any] = field(default_factory=dict)
     former: dict[str, Any] = field(default_factory=dict)
-    is_old: bool = False
 
 
 @dataclass
@@ -88,6 +87,7 @@ class NamespaceRun(Stored):
         missing_urls: the addresses of the pods, if their StatefulSet does not exist.
         lost_context: the kit's context, if the run uses the current one because the kubeconfig lacks it.
         living_source: a sentence, if the source cluster still runs in another place.
+        gaps: what protect_vault could not save of the release.
         is_unfinished: the StatefulSet exists, but Helm has not finished its release.
     """
 
@@ -102,4 +102,4 @@ class NamespaceRun(Stored):
     is_unfinished: bool = False
     creates_namespace: bool = False
     namespace: str = ""
-    warnings: list[str] = field(default_factory=list)
+    gaps: list[str] = field(default_factory=list)

@@ -17,11 +17,11 @@ from ...snapshot.passport import get_passport
 from ..engine.context import Context
 from ..engine.run import Question
 from ..engine.settings import PKI_TOKEN
-from .progress import NamespaceRun, RebuildRun
+from .progress import RebuildRun
 from .rewrite import has_seal
 
 SECRETS = "vault_recovery_server_secrets"
-_SEAL, _BINARY, _TAKEOVER, _INSTALL = "seal", "binary", "takeover", "install"
+_SEAL, _BINARY, _TAKEOVER = "seal", "binary", "takeover"
 
 
 def list_for_plan(context: Context) -> list[Question]:
@@ -29,10 +29,10 @@ def list_for_plan(context: Context) -> list[Question]:
     questions = []
     if _can_use_seal(context) and context.settings.restore.seal_lost is None:
         text = (
-            f"Can the new hosts use the key of the {get_seal_type(context)} seal? Type yes, or type lost to recover "
+            f"Can the new hosts use the key of the {get_seal_type(context)} seal? Type usable, or type lost to recover "
             "with the escrow snapshot and the recovery keys"
         )
-        questions.append(Question(name=_SEAL, text=text, is_secret=False, choices=["yes", "lost"]))
+        questions.append(Question(name=_SEAL, text=text, is_secret=False, choices=["usable", "lost"]))
     return questions + list_for_program(context)
 
 
@@ -41,24 +41,6 @@ def list_for_program(context: Context) -> list[Question]:
     problem = context.journal.get(RebuildRun).program_problem
     text = f"Enter the path of the server's program (vault_binary), because {problem}"
     return [Question(name=_BINARY, text=text, is_secret=False, choices=[])] if problem else []
-
-
-def list_for_release(context: Context) -> list[Question]:
-    """Return the question whether to install the Helm release."""
-    progress, pods = context.journal.get(NamespaceRun), context.run.kubernetes or {}
-    text = f"Install the release {progress.release} in the context {pods.get('context', 'of this pod')}? Type yes or no"
-    question = Question(name=_INSTALL, text=text, is_secret=False, choices=["yes", "no"])
-    return [question] if context.takes_over is None or progress.lost_context else []
-
-
-def may_install(context: Context) -> bool:
-    """Return whether the operator has agreed to the installation, or has set the purpose of the run instead."""
-    answer = context.settings.typed.get(_INSTALL)
-    if answer is not None:
-        return str(answer) == "yes"
-    # The current context may be any cluster, and the values can have secrets.
-    is_context_chosen = not context.journal.get(NamespaceRun).lost_context
-    return is_context_chosen and context.takes_over is not None
 
 
 def list_for_purpose(context: Context) -> list[Question]:

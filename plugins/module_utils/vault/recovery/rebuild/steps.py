@@ -5,9 +5,9 @@
 
 from __future__ import annotations
 
-from ..common import end_steps, prompts
+from ..common import end_steps
 from ..engine.step import BaseStep, Interview, OnHosts, Work
-from ..restore import escrow_steps, lease_steps, preflight_steps, succession
+from ..restore import escrow_steps, key_shares, lease_steps, succession
 from . import certificate_steps, host_steps, kit_steps, namespace_steps, plan_steps, questions, takeover_steps
 
 
@@ -15,21 +15,19 @@ class Step(BaseStep):
     """No run goes back in this list. All questions come before the installation, which is the first change."""
 
     CHECK_KIT = Work(1, kit_steps.check)
-    ASK_OLD_KIT = Work(1, kit_steps.check_consent, Interview(kit_steps.list_questions))
     PREPARE_SERVERS = Work(2, plan_steps.prepare, title="Download the saved programs")
     PREVIEW_SERVERS = Work(2, plan_steps.preview)
     ASK_FOR_PLAN = Work(2, need=Interview(questions.list_for_plan))
     PLAN_SERVERS = Work(2, plan_steps.plan)
     PLAN_RELEASE = Work(2, namespace_steps.plan)
-    ASK_TO_INSTALL = Work(2, namespace_steps.check_consent, Interview(questions.list_for_release))
+    ASK_TO_INSTALL = Work(2, namespace_steps.check_consent)
     ASK_PURPOSE = Work(2, plan_steps.note_purpose, Interview(questions.list_for_purpose))
     ASK_TAKEOVER_KEYS = Work(2, takeover_steps.ask_keys)
     ASK_SERVER_SECRETS = Work(2, plan_steps.check_secrets, Interview(questions.list_for_secrets))
-    ASK_SHARES_EARLY = Work(2, need=prompts.KEY_SHARES)
+    ASK_SHARES_EARLY = Work(2, need=key_shares.KEY_SHARES)
     COMBINE_EARLY = Work(2, escrow_steps.combine, title="Combine the snapshot with the escrow")
     DROP_LEASES_EARLY = Work(2, lease_steps.drop, title="Leave out the leases")
     CHECK_RISKS_EARLY = Work(2, plan_steps.check_risks)
-    ASK_LEASES_EARLY = Work(2, preflight_steps.check_lease_answer, prompts.LEASES)
     END_WITH_PLAN = Work(2, end_steps.discard)
 
     INSTALL_SERVERS = Work(

@@ -7,10 +7,12 @@ from __future__ import annotations
 
 from ....base.errors import RecoveryError
 from ....report.commands import format_playbook
-from ....report.model import Fact, Fix, Level, Notice, Report, Verdict
+from ....report.model import Fact, Fix, Level, OpenPoint, Report, Verdict
+from ....report.outcome import judge
 from ....report.terminal import render_brief
 from ....vault_api.nodes.health import read_health, read_peers
 from ....vault_api.products import parse_version
+from ..common.end_steps import conclude
 from ..common.failure_steps import get_failure
 from ..engine.context import Context
 from ..rebuild.progress import RebuildRun
@@ -36,15 +38,14 @@ def finish(context: Context) -> None:
         Fact("Peers", f"New: {context.nodes[-1]}. Removed: {', '.join(progress.lost) or 'none in this run'}."),
         Fact("Backups", f"The store has the new snapshot {takeover['snapshot']}, and the kit has today's nodes."),
     ]
-    attention = list(map(Notice, context.settings.variable_warnings))
-    headline = _build_headline(context, progress.host)
-    report = Report("Replacement of a node", headline, facts=facts, attention=attention, next_steps=steps)
+    headline = _check_voters(context, progress.host)
+    report = Report("Replacement of a node", headline, facts=facts, next_steps=steps, remarks=context.end_job())
     context.show(render_brief(report))
     context.journal.archive()
-    context.outcome["ended"] = True
+    conclude(context, judge(report))
 
 
-def _build_headline(context: Context, host: str) -> Verdict:
+def _check_voters(context: Context, host: str) -> Verdict:
     with membership.reading(context) as leader:
         voters = [peer["node_id"] for peer in read_peers(leader) if peer["voter"]]
         servers = membership.read_servers(leader)
@@ -52,8 +53,9 @@ def _build_headline(context: Context, host: str) -> Verdict:
     quorum = len(voters) // 2 + 1
     tolerance = max(0, len(healthy) - quorum)
     health = f"Healthy voters: {len(healthy)} of {len(voters)}. Failure tolerance: {tolerance}."
-    level = Level.GOOD if tolerance and healthy == voters else Level.DOUBTFUL
-    return Verdict(f"JOINED. {host} is a voter. {health}", level)
+    if unhealthy := ", ".join(one for one in voters if one not in healthy):
+        context.report(OpenPoint(f"These voters are not healthy: {unhealthy}."))
+    return Verdict(f"JOINED. {host} is a voter. {health}", Level.GOOD)
 
 
 def fail(context: Context) -> None:

@@ -13,11 +13,15 @@ from __future__ import annotations
 
 import base64
 import secrets
+from collections.abc import Sequence
 
-from ....base.errors import RecoveryError, VaultError
+from ....base.errors import VaultError
 from ....formats.protobuf import read_field
+from ....report.model import Fix
+from ....report.risks import Risk
 from ....vault_api.client import VaultClient
 from ...snapshot.key_check import decrypt_with_shares
+from ..common.prompts import ask_for_shares
 from ..engine.context import Context
 from ..restore.preflight_steps import count_key_shares
 from .membership import find_leader
@@ -51,7 +55,7 @@ def describe_test(context: Context) -> str:
 
 
 def check(context: Context) -> None:
-    """Raise RecoveryError if the key shares are invalid, too few, or not those of the leader's seal."""
+    """Raise CustodesError if the key shares are invalid, too few, or not those of the leader's seal."""
     count_key_shares(context)
     # The new node gets no more shares than it needs.
     shares = context.settings.shares[: context.run.key_threshold]
@@ -61,19 +65,25 @@ def check(context: Context) -> None:
     try:
         challenge = read_challenge(leader)
     except VaultError as error:
-        context.warn(_describe_untested(error))
+        context.require(Risk(_RISK, _describe_untested(error)))
         return
     if decrypt_with_shares(shares, challenge):
         context.say(["The key shares fit the cluster's seal."])
         return
     problem = f"The key shares do not fit the seal of the leader {leader.connection.url}."
-    if _RISK not in context.settings.accepted_risks:
-        raise RecoveryError(
-            f"Cannot replace a node. {problem} Check each share for a typing error, and use this cluster's shares "
-            "from its last rekey. Then run the playbook again."
-        )
-    context.warn(problem)
+    advice = "Check each share for a typing error, and use this cluster's shares from its last rekey."
+    context.require(Risk(_RISK, problem, Fix(advice)))
+
+
+def _are_right(context: Context, shares: Sequence[str]) -> bool | None:
+    try:
+        return bool(decrypt_with_shares(shares, read_challenge(find_leader(context))))
+    except VaultError:
+        return None
 
 
 def _describe_untested(error: VaultError) -> str:
     return f"The key shares CANNOT be tested, and a wrong one makes the new server hang. {error}"
+
+
+QUESTION = ask_for_shares("the key shares that unseal this cluster today", _are_right)

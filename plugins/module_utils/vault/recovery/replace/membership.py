@@ -182,7 +182,7 @@ def join(context: Context) -> None:
     try:
         # The leader may advertise a load balancer.
         for problem in join_empty_nodes(leader, [node], timeout, address=leader.connection.url):
-            context.warn(f"{problem} The leader is {leader.connection.url}.")
+            context.note(f"{problem} The leader is {leader.connection.url}.")
         if context.run.key_threshold:
             _unseal(context, node.connection.url)
         _await_service(node, timeout)

@@ -68,7 +68,7 @@ def _follow_leader(context: Context, capture: Mapping[str, Any]) -> None:
     rebuild = context.journal.get(RebuildRun)
     leader = context.run.hosts[context.journal.get(ReplaceRun).leader]
     if problem := list_problems([capture]):
-        context.warn(f"It is not known whether the kit's servers are current. {problem}")
+        context.note(f"It is not known whether the kit's servers are current. {problem}")
         return
     saved = rebuild.servers.get(leader)
     if not saved or _list_contents(saved) != _list_contents(capture["server"]):

@@ -9,6 +9,7 @@ import os
 
 from ....base.errors import RecoveryError
 from ....pki.own_pki import list_sign_paths
+from ....report.risks import Risk, Setting
 from ....vault_api.login.auth import find_token
 from ...node.new_host.blank_host import HostState
 from ..engine.context import Context
@@ -19,31 +20,22 @@ from ..rebuild.progress import RebuildRun
 from .progress import ReplaceRun
 
 REMOVE_PEER = "sys/storage/raft/remove-peer"
-_CONSENT, _TOKEN = "replace", "administrator"
-
-
-def list_for_consent(context: Context) -> list[Question]:
-    """Return the question whether to carry out the plan."""
-    question = Question(
-        name=_CONSENT, text="Carry out this plan? Type yes or no", is_secret=False, choices=["yes", "no"]
-    )
-    return [] if context.settings.get(ReplaceOptions).confirm else [question]
+_TOKEN = "administrator"  # noqa: S105 - the name of a question
 
 
 def check_consent(context: Context) -> None:
-    """Raise RecoveryError unless the operator has typed yes, or a variable names each peer that the plan removes."""
-    progress, answer = context.journal.get(ReplaceRun), context.settings.typed.get(_CONSENT)
-    if answer == "no":
-        raise RecoveryError("You have declined the plan.")
+    """Raise RiskError unless the operator agrees to the plan, or a variable names each peer that the plan removes."""
+    progress = context.journal.get(ReplaceRun)
     named = {name.strip() for name in context.settings.get(ReplaceOptions).confirm}
     expected = list(progress.lost) or [progress.host]
     has_begun = context.journal.get(RebuildRun).reports[progress.host]["survey"]["state"] == HostState.BUILDING.value
     # The same command must continue a run that has already removed its peers.
     only_continues = named and has_begun and not progress.lost
-    if not (answer == "yes" or named.issuperset(expected) or only_continues):
-        raise RecoveryError(
-            f"The plan is not confirmed. To confirm it, add -e vault_replace_confirm={','.join(expected)}."
-        )
+    if named.issuperset(expected) or only_continues:
+        return
+    text = f"The run makes {progress.host} a voter, and removes {', '.join(progress.lost) or 'no peer'} permanently."
+    setting = Setting("vault_replace_confirm", ",".join(expected))
+    context.require(Risk(f"replace_node:{'+'.join(expected)}", text, setting=setting, is_purpose=True))
 
 
 def signs_certificate(context: Context) -> bool:

@@ -41,7 +41,7 @@ def request_survey(settings: Settings, kit: Kit, rebuild: RebuildRun, hostvars: 
     if settings.kubernetes or has_second_site:
         raise refuse(f"This playbook covers neither pods nor a cluster with a second site. {_BY_HAND}")
     if not rebuild.servers:
-        raise refuse("The kit has no saved server. Run protect_vault with the living nodes, and read its warnings.")
+        raise refuse("The kit has no saved server. Run protect_vault with the living nodes, and read its result.")
     if not settings.login:
         raise refuse("Ansible reads the kit's login only for an inventory file in the kit. Move your inventory there.")
     if len(settings.hosts) < 2:

@@ -13,13 +13,15 @@ from typing import Any
 
 from ....base.host.user import user_name
 from ....base.renamed import STEP_DETAILS, with_earlier_keys
+from ....report.model import Remark
 from ....vault_api.products import VAULT, name_product
 from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.manifest import known_product
 from ..engine.facts import PostcheckResult
 from ..engine.journal import Journal
-from .next_steps import Situation, iter_repairs, plan_steps, read_steps
+from .next_steps import Situation, iter_duties, iter_repairs, plan_steps, read_steps
 from .record import CHOICE_STEP, HANDOVER, RECORD_FORMAT, RECOVERED, REPAIR, SAFETY_STEP, RecoveryRecord, Step
+from .remarks import derive_remarks
 
 
 @dataclass(frozen=True)
@@ -34,6 +36,7 @@ class RunResult:
         failed_task: the name of the task that failed.
         versions: versions of Ansible and other programs, by name.
         newer_command: the command that restores a newer state than this recovery has, or "".
+        remarks: the open points and the notes that the tasks of this run have reported.
         plan: the plan of this run, with its details.
         situation: what the commands of the next steps depend on.
     """
@@ -45,7 +48,7 @@ class RunResult:
     failed_task: str | None = None
     versions: Mapping[str, Any] = field(default_factory=dict)
     newer_command: str = ""
-    variable_warnings: Sequence[str] = ()
+    remarks: Sequence[Remark] = ()
     plan: Sequence[str] = ()
     situation: Situation = field(default_factory=Situation)
 
@@ -129,8 +132,6 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["snapshot"]["passed_over"] = passed_over
     if run_result.newer_command:
         record["newer_command"] = run_result.newer_command
-    if run_result.variable_warnings:
-        record["variable_warnings"] = list(run_result.variable_warnings)
     if kit_warnings := data.get("kit_warnings"):
         record["kit_warnings"] = kit_warnings
     if moved_to := data.get("moved_to"):
@@ -148,8 +149,10 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> Reco
         record["failover"]["set_aside"] = [f"{host}:{path}" for host, path in data.get("outdated_data", {}).items()]
     if data.get("rebuild", {}).get("temporary_ca"):
         record["has_temporary_certificates"] = True
-    record["next_steps"] = plan_steps(record, list(iter_repairs(data)), run_result.situation)
+    record["next_steps"] = plan_steps(record, run_result.situation, list(iter_repairs(data)), list(iter_duties(data)))
     record["required_actions"] = list(map(str, read_steps(record, REPAIR, HANDOVER)))
+    remarks = dict.fromkeys([*derive_remarks(record), *run_result.remarks])
+    record["remarks"] = [remark.to_dict() for remark in remarks]
     return record
 
 

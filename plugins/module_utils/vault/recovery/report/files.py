@@ -32,8 +32,7 @@ def write_record(
 ) -> dict[str, Any]:
     """Write the record and its page, and unlock the directory. The journal is kept if the recovery has failed.
 
-    If the page cannot be written, the result has a warning, and the recovery does not fail. For `logs`, see
-    `explain_failure`.
+    If the page cannot be written, ``unwritten`` in the result has the reason. For `logs`, see `explain_failure`.
 
     Raises:
         FileError: the record cannot be written.
@@ -52,8 +51,8 @@ def write_record(
     with new_file(files[1]) as file:
         file.write(render_markdown(report).encode(errors="backslashreplace"))
     page = stem.with_suffix(".html")
-    if warning := _write_page(page, report):
-        result["warnings"] = [warning]
+    if problem := _write_page(page, report):
+        result["unwritten"] = [problem]
     else:
         files.append(page)
     if run_result.status == RECOVERED:
@@ -94,11 +93,11 @@ def _write_page(page: Path, report: Report) -> str | None:
 
 
 def write_metrics(path: str | None, result: dict[str, Any], now: datetime) -> dict[str, Any]:
-    """Write the metrics of the record in a result of `write_record`. Return the result, with any warning."""
+    """Write the metrics of the record in a result of `write_record`. Return the result, with any problem."""
     try:
         if path:
             textfile.write(path, render_metrics(result["record"], now.timestamp()))
     except FileError as error:
         # The record is already written, and a missing annotation must not fail a recovery.
-        return {**result, "warnings": [*result.get("warnings", []), str(error)]}
+        return {**result, "unwritten": [*result.get("unwritten", []), str(error)]}
     return result

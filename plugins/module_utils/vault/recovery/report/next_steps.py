@@ -44,11 +44,14 @@ class Situation:
     lock_id: str = ""
 
 
-def plan_steps(record: RecoveryRecord, repairs: Sequence[Fix], situation: Situation) -> list[NextStep]:
+def plan_steps(
+    record: RecoveryRecord, situation: Situation, repairs: Sequence[Fix], duties: Sequence[Fix] = ()
+) -> list[NextStep]:
     """Return each step once, for the record."""
     is_recovered = record["status"] == RECOVERED
     kinds = {} if is_recovered else dict.fromkeys(iter_resumption(situation), RESUME)
     kinds |= dict.fromkeys(repairs, REPAIR)
+    kinds |= dict.fromkeys(duties, HANDOVER)
     if has_earlier_shares(record):
         kinds[_advise_on_shares(record)] = HANDOVER
     if is_recovered:
@@ -65,16 +68,31 @@ def read_steps(record: RecoveryRecord, *kinds: str) -> list[Fix]:
     """Return the steps of these kinds. A record from before 1.5.0 has only the sentences of its repairs."""
     steps = record.get("next_steps")
     if steps is None:
-        steps = plan_steps(record, list(map(Fix, record.get("required_actions", ()))), Situation())
+        steps = plan_steps(record, Situation(), list(map(Fix, record.get("required_actions", ()))))
     return [Fix(step["advice"], step["command"]) for step in steps if step["kind"] in kinds]
 
 
 def iter_repairs(journal: Mapping[str, Any]) -> Iterator[Fix]:
-    """Yield a step for each part of the recovered cluster that does not work."""
-    postcheck, snapshot, rebuild = (journal.get(name) or {} for name in ("postcheck", "snapshot", "rebuild"))
-    with_command = {str(fix): fix for fix in (Fix(**fields) for fields in postcheck.get("fixes", ()))}
-    yield from (with_command.get(problem, Fix(problem)) for problem in postcheck.get("problems", ()))
+    """Yield a step for each part of the recovered cluster that does not work. Each is an open point."""
+    postcheck, rebuild = (journal.get(name) or {} for name in ("postcheck", "rebuild"))
+    yield from map(Fix, postcheck.get("problems", ()))
     yield from (Fix(f"Found before the restore: {message}") for message in journal.get("node_problems") or ())
+    if rebuild.get("has_certificate_problem"):
+        yield from _iter_certificate_steps(rebuild)
+    if journal.get("has_incomplete_takeover"):
+        yield Fix("Finish the takeover, as the line about the backups describes.")
+
+
+def _iter_certificate_steps(rebuild: Mapping[str, Any]) -> Iterator[Fix]:
+    return (Fix(advice, rebuild.get("command", "")) for advice in rebuild.get("actions", ()))
+
+
+def iter_duties(journal: Mapping[str, Any]) -> Iterator[Fix]:
+    """Yield the steps that only the operator can take."""
+    postcheck, snapshot, rebuild = (journal.get(name) or {} for name in ("postcheck", "snapshot", "rebuild"))
+    if not rebuild.get("has_certificate_problem"):
+        yield from _iter_certificate_steps(rebuild)
+    yield from (Fix(**fields) for fields in postcheck.get("fixes", ()))
     if journal.get("generate_root_enabled"):
         yield Fix("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
     if tampering := (journal.get("chosen") or {}).get("tampering"):
@@ -91,10 +109,7 @@ def iter_repairs(journal: Mapping[str, Any]) -> Iterator[Fix]:
             "revokes their dynamic secrets:",
             "vault write -f auth/token/tidy",
         )
-    yield from (Fix(advice, rebuild.get("command", "")) for advice in rebuild.get("actions", ()))
     yield from map(Fix, rebuild.get("todo", ()))
-    if journal.get("has_incomplete_takeover"):
-        yield Fix("Finish the takeover, as the line about the backups describes.")
     yield from map(Fix, (journal.get("failover") or {}).get("actions", ()))
 
 

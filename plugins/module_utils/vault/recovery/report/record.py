@@ -86,7 +86,7 @@ class RecoveryRecord(TypedDict, total=False):
     runs: int
     """Number of runs that the recovery took."""
     status: str
-    """``recovered`` or ``failed``."""
+    """``recovered`` if the cluster serves the data, even with open points in ``remarks``. Otherwise ``failed``."""
     product: str
     """Vault or OpenBao."""
     started_at: str
@@ -107,11 +107,15 @@ class RecoveryRecord(TypedDict, total=False):
     """(Internal) How far the restore has come."""
     nodes: list[str]
     """API addresses of the nodes."""
+    remarks: list[dict[str, str]]
+    """Open points and notes, each with ``kind`` (``open_point`` or ``note``), ``text``, ``advice`` and ``command``. An
+    open point fails the run. Missing before 2.0.0. See docs/reference/results.md.
+    """
     required_actions: list[str]
     """The steps of the kinds ``repair`` and ``handover`` in ``next_steps``, each as one text."""
     next_steps: list[NextStep]
     """Steps that remain for the operator, each with ``advice``, ``command`` and ``kind``. The kind is ``repair`` for a
-    part that does not work, ``handover`` for the clients, the key shares and the renewal of certificates, ``routine``
+    part that does not work, ``handover`` for what only the operator can do, such as pointing the clients, ``routine``
     for the backups and the review of the lost window, and ``resume`` for the run after a failure. Missing before 1.5.0.
     """
     has_temporary_certificates: bool
@@ -134,11 +138,9 @@ class RecoveryRecord(TypedDict, total=False):
     wanted.
     """
     kit_warnings: list[str]
-    """Warnings that the recovery kit was old. Missing for a current kit."""
+    """Signs that the recovery kit was old. Missing for a current kit."""
     variable_warnings: list[str]
-    """Warnings about misspelled or conflicting variables. Missing if there were none. See
-    docs/reference/variables.md#misspelled-names.
-    """
+    """Misspelled or conflicting variables, only before 2.0.0. ``remarks`` now has them as accepted risks."""
     moved_to: list[str]
     """Stores to which the backups have moved. Missing for a current kit."""
     plan: list[str]

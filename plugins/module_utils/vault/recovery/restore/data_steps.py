@@ -228,7 +228,9 @@ def _upload(
         if error.cause is not Code.OTHER_SEAL_KEY:
             raise
         reason = error.errors[0]
-    context.warn(f"The server cannot check the snapshot with its seal, so the restore is forced: {reason}")
+    context.say(
+        [context.hide(f"The server cannot check the snapshot with its seal, so the restore is forced: {reason}")]
+    )
     # The forced restore can fail, too. The record must show it then.
     context.record("Force the restore", forced=True)
     return send(force=True), True

@@ -86,10 +86,8 @@ def _preflight(journal: Journal, settings: Settings, observe: Observe) -> Iterat
     if has_asked and progress.origin_urls and run.action != VERIFY:
         yield Step.QUERY_ORIGIN
     yield Step.CHECK_RISKS
-    if progress.lease_refusal:
-        yield Step.ASK_LEASES
-        if progress.origin_urls:
-            yield Step.QUERY_ORIGIN_AGAIN
+    if progress.has_asked_about_risks and progress.origin_urls and run.action != VERIFY:
+        yield Step.QUERY_ORIGIN_AGAIN
     if progress.plan.set_aside and not run.check_mode:
         yield Step.SET_ASIDE
 

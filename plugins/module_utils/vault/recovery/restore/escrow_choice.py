@@ -42,26 +42,26 @@ class Candidate(NamedTuple):
         return f"{self.escrow.location} needs {shares} that were valid at {format_time(self.taken_at.timestamp())}"
 
 
-def list_candidates(stores: Sequence[Store], chosen: ChosenSnapshot, warn: Callable[[str], None]) -> list[Candidate]:
+def list_candidates(stores: Sequence[Store], chosen: ChosenSnapshot, note: Callable[[str], None]) -> list[Candidate]:
     """Return the escrow snapshots of the chosen snapshot's cluster, newest first."""
     candidates = []
-    for escrow in _iter_escrows(stores, warn):
+    for escrow in _iter_escrows(stores, note):
         try:
             candidate = Candidate(escrow, read_keys(escrow.copy))
         except (FileError, SnapshotError) as error:
-            warn(f"Skipped the escrow snapshot {escrow.location}: {error}")
+            note(f"Skipped the escrow snapshot {escrow.location}: {error}")
             continue
         if _is_escrow_of(candidate, chosen):
             candidates.append(candidate)
     return sorted(candidates, key=lambda candidate: candidate.taken_at, reverse=True)
 
 
-def _iter_escrows(stores: Sequence[Store], warn: Callable[[str], None]) -> Iterator[Escrow]:
+def _iter_escrows(stores: Sequence[Store], note: Callable[[str], None]) -> Iterator[Escrow]:
     for store in stores:
         try:
             yield from list_escrows(store, datetime.now(timezone.utc))
         except FileError as error:
-            warn(f"Skipped a store, which may have an escrow snapshot. {error}")
+            note(f"Skipped a store, which may have an escrow snapshot. {error}")
 
 
 def _is_escrow_of(candidate: Candidate, chosen: ChosenSnapshot) -> bool:

@@ -73,7 +73,7 @@ def choose_escrow(context: Context) -> None:
     candidates = _list_candidates(context)
     if not candidates:
         labels = [open_store(options).label for options in list_escrow_stores(context)]
-        context.warn(f"The nodes have no seal, and no escrow snapshot of this cluster is in {', '.join(labels)}.")
+        context.note(f"The nodes have no seal, and no escrow snapshot of this cluster is in {', '.join(labels)}.")
         return
     context.journal.get(RestoreRun).has_escrow = True
     context.run.key_threshold = candidates[0].keys.passport["threshold"]
@@ -99,7 +99,12 @@ def list_escrow_stores(context: Context) -> list[dict[str, Any]]:
 
 def _list_candidates(context: Context) -> list[Candidate]:
     stores = [open_store(options) for options in list_escrow_stores(context)]
-    return list_candidates(stores, context.state["chosen"], context.warn)
+    return list_candidates(stores, context.state["chosen"], context.note)
+
+
+def unseals_escrow(context: Context, shares: Sequence[str]) -> bool:
+    """Return whether the key shares unseal any escrow snapshot."""
+    return any(candidate.keys.find_root_key(shares) for candidate in _list_candidates(context))
 
 
 def combine(context: Context) -> None:
@@ -162,7 +167,7 @@ def _take_place(context: Context, found: FetchResult, wanted: FetchResult) -> Fe
     if found.state.is_newer_than(wanted.state):
         opened.timeline = add_replay(wanted.timeline, found.state, found.state.time)
         return opened
-    context.warn(f"Skipped {wanted.title}: {_OTHER_ROOT_KEY}. This run uses the older {found.title}.")
+    context.note(f"Skipped {wanted.title}: {_OTHER_ROOT_KEY}. This run uses the older {found.title}.")
     own = [*(state for state in found.choice.passed_over if state.is_log), found.state]
     opened.timeline = fall_back(wanted.timeline, Reason.NEW_ROOT_KEY, _OTHER_ROOT_KEY, own)
     skipped = {"name": wanted.title, "store": wanted.copy.store.label, "problem": _OTHER_ROOT_KEY}
@@ -240,7 +245,7 @@ def _choose_with_log(
         return found, used
     replayed = replay_while_opened(context, base, wanted.request, opener.opens)
     for note in replayed.log_notes:
-        context.warn(note)
+        context.note(note)
     return (replayed, opener) if replayed.moment > found.moment else (found, used)
 
 
@@ -264,7 +269,7 @@ def _find_older(context: Context, copies: list[Copy], usable: _Usable) -> FetchR
             found = _download(context, copy)
             if not describe_damage(found.restore_test):
                 return found
-        context.warn(f"Skipped {copy.entry.name} in {copy.store.label}, which is damaged.")
+        context.note(f"Skipped {copy.entry.name} in {copy.store.label}, which is damaged.")
         copies.remove(copy)
     return None
 

@@ -110,7 +110,7 @@ def note_start(context: Context) -> None:
     """Wait for the started nodes. If a node stays down, the plan refuses it."""
     answers = [answer for answer in context.answers if answer["item"]["name"] == "start"]
     if problems := list_problems(answers):
-        context.warn(f"Cannot start a node that is down. {problems}")
+        context.note(f"Cannot start a node that is down. {problems}")
     started = {get_host(answer) for answer in answers if not answer.get("error")}
     if urls := [url for url, host in context.run.hosts.items() if host in started]:
         with suppress(VaultError):
@@ -184,7 +184,6 @@ def note_stop(context: Context) -> None:
         if stopped or needs_restart(context.journal):
             raise refuse_without_restart(problem)
         problem += " The playbook restores on all nodes instead, and cannot restart them."
-        context.warn(problem)
         context.record("The other nodes did not stop", problem=context.hide(problem))
     elif context.answers:
         context.record("Stop the other nodes")
@@ -261,7 +260,7 @@ def note_restart(context: Context) -> None:
         context.record(f"Restart every node: {reason.value}", {"stopped": [], "restarted": True, "readable_at": None})
     elif reason in (Restart.RAFT_KEYS, Restart.TEMPORARY_NAME):
         # The cluster serves without this restart, and the summary asks for it. A node that stays down fails JOIN.
-        context.warn(f"Cannot restart the nodes. {problems}")
+        context.note(f"Cannot restart the nodes. {problems}")
     else:
         raise RecoveryError(f"The snapshot is restored, but the restart of the nodes failed. {problems}")
 

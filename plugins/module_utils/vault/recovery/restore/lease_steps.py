@@ -11,7 +11,7 @@ from pathlib import Path
 from ....base.disk.files import write_json
 from ....base.disk.paths import discard_tree, make_temporary_directory
 from ....base.errors import RecoveryError, SnapshotError
-from ....report.model import Fact
+from ....report.model import Fact, OpenPoint
 from ...catalog.fetch import fetch
 from ...catalog.request import Kind, Request
 from ...snapshot.chosen import ChosenSnapshot, describe_content
@@ -69,10 +69,11 @@ def _compare_with_sent(context: Context) -> None:
             f"{', '.join(sorted(sent_paths))}. This run has restored nothing. Set vault_recovery_drop_leases as in "
             "that run. To get those leases back, finish this recovery first, or start with empty nodes."
         )
-    context.warn(
+    text = (
         f"A previous run has sent {sent_name} with the leases of {', '.join(sorted(paths - sent_paths))}. Leaving "
         "them out takes another restore, which needs vault_recovery_confirm or empty nodes."
     )
+    context.report(OpenPoint(text))
 
 
 def _fetch_chosen(context: Context, directory: Path) -> ChosenSnapshot:
@@ -88,7 +89,7 @@ def _fetch_chosen(context: Context, directory: Path) -> ChosenSnapshot:
     found = fetch(stores, Request.named(chosen["name"]), directory, 1, datetime.now(timezone.utc))
     replayed = repeat_replay(context, found, directory)
     for note in replayed.log_notes:
-        context.warn(note)
+        context.note(note)
     return replayed.to_dict()
 
 

@@ -5,16 +5,19 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable
 
 from ....base.errors import RecoveryError, SnapshotError
 from ....base.times import format_time, parse_time
+from ....report.commands import format_variable
+from ....report.model import Fix
+from ....report.risks import Risk
 from ...catalog import passed_over
 from ...catalog.choice import Reason
 from ...snapshot.chosen import ChosenSnapshot, PassedOver, get_moment
 from ..common.newer_command import spell_request
 from ..engine.context import Context
-from ..engine.procedure_options import FailoverOptions
 from ..engine.run import Question
 from ..engine.settings import Settings
 from ..engine.step import Interview
@@ -23,16 +26,10 @@ from ..report.summary import duration
 _STATE, _NEWER, _OLDER = "state", "newer", "older"
 
 
-def show(context: Context, *, has_two_states: bool) -> None:
-    """Show both states if the operator has a choice, and everything else that the chosen one lacks."""
+def show(context: Context) -> None:
+    """Show both states. The plan lists everything else that the chosen one lacks."""
     chosen = context.state["chosen"]
-    offered = passed_over.list_offered(chosen) if has_two_states else []
-    compared = [one["reason"] for one in offered]
-    others = [one for one in passed_over.list_left_behind(chosen) if one["reason"] not in compared]
-    for line in passed_over.describe(others):
-        context.warn(line)
-    if offered:
-        context.say([*_compare(chosen, offered[0]), *_advise(context.settings, offered[0])])
+    context.say(_compare(chosen, passed_over.list_offered(chosen)[0]))
 
 
 def _compare(chosen: ChosenSnapshot, newer: PassedOver) -> list[str]:
@@ -49,25 +46,36 @@ def _compare(chosen: ChosenSnapshot, newer: PassedOver) -> list[str]:
     ]
 
 
-def _advise(settings: Settings, newer: PassedOver) -> list[str]:
-    default = "On a terminal, a recovery asks for the state. Without one, it restores the older state"
+def _describe_risk(settings: Settings, older: ChosenSnapshot) -> Risk:
+    newer = passed_over.list_offered(older)[0]
     request = spell_request(settings, newer)
-    if request == settings.snapshot:
-        return [f"{default}."]
-    return [f"{default}, unless you add:", f"  -e vault_recovery_snapshot={request}"]
+    fix = Fix("To restore the newer state, choose it on a terminal.")
+    if request != settings.snapshot:
+        fix = Fix(
+            "To restore the newer state, add:", shlex.join(["-e", format_variable("vault_recovery_snapshot", request)])
+        )
+    text = f"The older state {older['name']} lacks the writes until {format_time(parse_time(newer['until']))}."
+    return Risk(f"older_state:{older['name']}", text, fix)
 
 
 def _list_questions(context: Context) -> list[Question]:
-    procedure = context.settings.procedure
-    is_confirmed_failover = isinstance(procedure, FailoverOptions) and procedure.confirm
-    is_unattended = context.run.check_mode or context.settings.is_drill or is_confirmed_failover
+    is_unattended = context.run.check_mode or context.settings.is_drill
     text = f"Type {_NEWER} or {_OLDER} to choose the state"
     return [] if is_unattended else [Question(name=_STATE, text=text, is_secret=False, choices=[_NEWER, _OLDER])]
 
 
 def apply_answer(choose: Callable[[Context], None], context: Context) -> None:
-    """Repeat the step `choose` for the newer state, if the operator wants it. Raises RecoveryError if it is damaged."""
-    if context.settings.typed.get(_STATE) != _NEWER:
+    """Repeat the step `choose` for the newer state, if the operator wants it.
+
+    Raises:
+        RecoveryError: the newer state is damaged.
+        RiskError: nobody has chosen, and the older state would replace production.
+    """
+    answer = context.settings.typed.get(_STATE)
+    has_chosen = answer or not context.settings.request.wants_newest
+    if not has_chosen and context.takes_over is not False:
+        context.require(_describe_risk(context.settings, context.state["chosen"]))
+    if answer != _NEWER:
         return
     older, problems = context.state["chosen"], []
     requests = dict.fromkeys(one["request"] for one in passed_over.list_offered(older))

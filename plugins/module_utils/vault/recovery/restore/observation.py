@@ -18,6 +18,7 @@ from ....base.disk.paths import rename
 from ....base.errors import Code, FileError, RecoveryError, VaultError
 from ....base.text import escape_line
 from ....base.untrusted import MAX_BYTES
+from ....report.outcome import Outcome
 from ....vault_api.client import VaultClient
 from ....vault_api.login.generate_root import is_allowed
 from ....vault_api.nodes.cluster import read_settled_cluster
@@ -29,6 +30,7 @@ from ...snapshot.passport import get_passport
 from ..engine.facts import NEW_NODES
 from ..engine.journal import ABANDONED_AFTER, INIT_FILE, Journal
 from ..report.record import RECOVERED, RecoveryRecord, read_record
+from ..report.remarks import read_remarks
 from .action import INITIALIZE, NOTHING
 from .plan import Plan, plan
 from .plan_inputs import PlanInputs
@@ -293,6 +295,7 @@ def _build_result(
         "key_threshold": shares,
         "summary": [escape_line(line) for line in summary],
         "init_file": str(init_file),
+        "open_points": len(Outcome(read_remarks(last_record)).open_points) if decision.action == NOTHING else 0,
     }
 
 

@@ -10,13 +10,13 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ....base.times import format_time, parse_time
-from ....report.model import CAUTION, Fact
+from ....report.model import Fact
 from ....vault_api.nodes.health import NodeState
 from ...catalog import passed_over
 from ...node.check_results import NOT_CHECKED
 from ...snapshot.chosen import ChosenSnapshot, get_moment
 from ...snapshot.passport import get_passport
-from ..common.one_plan import label
+from ..common.one_plan import NOTE, RISK, label
 from ..engine.context import Context
 from ..report.record import RecoveryRecord
 from ..report.summary import describe_age
@@ -59,10 +59,10 @@ def iter_data(context: Context) -> Iterator[Fact]:
         yield Fact("Proven", proof)
     yield from label("Seal", _describe_escrow(chosen))
     if (test := chosen.get("restore_test")) and test["problem"]:
-        yield from label(CAUTION, _describe_test(chosen))
-    yield from label(CAUTION, _describe_passed_over(chosen))
-    yield from label(CAUTION, _describe_skipped_snapshots(chosen))
-    yield from label(CAUTION, _describe_upload(chosen))
+        yield from label(NOTE, _describe_test(chosen))
+    yield from label(NOTE, _describe_passed_over(chosen))
+    yield from label(NOTE, _describe_skipped_snapshots(chosen))
+    yield from label(NOTE, _describe_upload(chosen))
 
 
 def iter_nodes(context: Context, plan: Mapping[str, Any]) -> Iterator[Fact]:
@@ -74,13 +74,13 @@ def iter_nodes(context: Context, plan: Mapping[str, Any]) -> Iterator[Fact]:
         server = " ".join(filter(None, [plan["product"], *plan["versions"]]))
         yield Fact("Nodes", f"{names}: {server}{', empty' if is_empty else ''}")
     if plan["action"] == REPLACE:
-        yield Fact(CAUTION, f"The restore REPLACES all data of the cluster {context.settings.restore.confirm}.")
+        yield Fact(RISK, f"The restore REPLACES all data of the cluster {context.settings.restore.confirm}.")
     restarts_nodes = context.journal.get(RestoreRun).controls or context.run.kubernetes
     if not (is_empty and restarts_nodes):
         yield Fact("Steps", "; ".join(plan["steps"]))
     if absent:
-        yield Fact(CAUTION, f"Not checked until Kubernetes starts them: {', '.join(absent)}")
-    yield from label(CAUTION, _describe_skipped_checks(plan["checks"]))
+        yield Fact(NOTE, f"Not checked until Kubernetes starts them: {', '.join(absent)}")
+    yield from label(NOTE, _describe_skipped_checks(plan["checks"]))
 
 
 def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime, check_mode: bool = True) -> list[str]:

@@ -140,7 +140,7 @@ def _has_own_data(context: Context, url: str, leader: str) -> bool:
 def _join_with_seal(context: Context, url: str, leader: str) -> None:
     """Only an empty pod joins. A pod with data unseals itself, and then reports the ID of another cluster."""
     for problem in join_empty_nodes(context.client(leader), context.pollers([url]), context.settings.wait_timeout):
-        context.warn(problem)
+        context.note(problem)
     if url in context.state["unchecked_pods"]:
         cluster_id = _wait_for_cluster_id(context, url)
         if cluster_id != _wait_for_cluster_id(context, leader):

@@ -8,15 +8,17 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, cast
 
 from ....base.errors import CustodesError, RecoveryError, SnapshotError
 from ....base.hiding.redaction import hide_url
+from ....base.text import count
 from ....base.times import format_utc
-from ....report.model import CAUTION, Fact
+from ....report.model import Fact, Fix, OpenPoint
+from ....report.risks import Risk, Setting
 from ....vault_api.login import generate_root
 from ....vault_api.nodes.addresses import spelled_as
 from ....vault_api.nodes.cluster import read_cluster
@@ -38,7 +40,7 @@ from ..engine.context import Context
 from ..engine.operations import get_host, on_nodes, read_ca
 from ..engine.pod_locks import check_pods
 from ..engine.run import Operation, Question
-from ..engine.settings import LEASES, TARGET_TOKEN
+from ..engine.settings import TARGET_TOKEN
 from ..report.record import CHOICE_STEP
 from . import newer_state, plan_summary
 from .host_steps import refuse_without_restart
@@ -50,7 +52,7 @@ from .plan import NOTHING, REPLACE, VERIFY
 from .pod_steps import check_absent, find_absent
 from .progress import RestorePlan, RestoreRun
 from .requirements import SPACE_CHECK, find_missing_stanzas
-from .risks import UNCHECKED_SHARES, Risk, assess, summarize
+from .risks import LEASES, UNCHECKED_SHARES, Finding, assess, describe_finding
 from .snapshot_choice import describe_found, find_snapshot, forget_unused_pick, is_decided
 
 _QUERY_SECONDS = 3.0
@@ -59,7 +61,7 @@ _QUERY_SECONDS = 3.0
 def choose(context: Context) -> None:
     """Download and verify the snapshot, and find the addresses at which its cluster may still run."""
     settings = context.settings
-    _warn_about_prefixes(context)
+    _check_prefixes(context)
     progress = context.journal.get(RestoreRun)
     if not progress.asks_for_state:
         forget_unused_pick(context)
@@ -69,10 +71,7 @@ def choose(context: Context) -> None:
         # The record of the failure lists what was skipped.
         context.state["chosen"] = cast("ChosenSnapshot", context.clean(dict(error.skipped)))
         raise
-    for doubt in found.list_doubts():
-        context.warn(str(doubt))
-    if found.tampering:
-        context.warn(found.tampering)
+    _add_notes(context, *map(str, found.list_doubts()), found.tampering)
     _report_evidence(context, found)
     chosen = context.clean(describe_found(context, found))
     manifest = chosen.get("manifest") or Manifest()
@@ -89,7 +88,8 @@ def choose(context: Context) -> None:
     context.use_manifest()
     has_two_states = bool(passed_over.list_offered(chosen)) and not is_decided(context)
     progress.asks_for_state |= has_two_states
-    newer_state.show(context, has_two_states=has_two_states)
+    if has_two_states:
+        newer_state.show(context)
 
 
 def _report_evidence(context: Context, found: FetchResult) -> None:
@@ -103,16 +103,19 @@ def _report_evidence(context: Context, found: FetchResult) -> None:
     if standing.proof:
         progress.proof = f"a snapshot with the same keys was restored at {format_utc(standing.proven_at)}"
     elif failure := standing.describe_failure():
-        context.warn(f"This snapshot is not proven. {failure}")
-    if rotation := describe_rotation(get_passport(found.to_dict())):
-        context.warn(rotation)
+        _add_notes(context, f"This snapshot is not proven. {failure}")
+    _add_notes(context, describe_rotation(get_passport(found.to_dict())))
 
 
-def _warn_about_prefixes(context: Context) -> None:
+def _add_notes(context: Context, *texts: str | None) -> None:
+    one_plan.add(context, [Fact(one_plan.NOTE, context.hide(text)) for text in texts if text])
+
+
+def _check_prefixes(context: Context) -> None:
     for number, store in enumerate(context.settings.stores):
         variable = "vault_recovery_other_stores" if number else "vault_recovery_store"
-        if warning := describe_stray_character(store, variable):
-            context.warn(warning)
+        if text := describe_stray_character(store, variable):
+            context.note(text)
 
 
 def _list_origin_urls(context: Context, manifest_node: str) -> list[str]:
@@ -185,7 +188,9 @@ def preview(context: Context) -> None:
         # Only the answers may identify the cluster that an earlier run has restored.
         is_resumed = context.journal.may_have_changed_nodes()
         finding = "An earlier run has changed the nodes." if is_resumed else " ".join(context.hide(error).split())
-        _show_plan(context, [Fact(CAUTION, f"{finding} The playbook checks the nodes again after the questions.")])
+        _show_plan(
+            context, [Fact(one_plan.NOTE, f"{finding} The playbook checks the nodes again after the questions.")]
+        )
         return
     if result["action"] == NOTHING:
         context.run.action = NOTHING
@@ -194,8 +199,8 @@ def preview(context: Context) -> None:
         # Pods report their free space with their lock.
         result["checks"] = [check for check in result["checks"] if check["name"] != SPACE_CHECK]
     _show_plan(context, plan_summary.iter_nodes(context, result))
-    risks = _assess(context, chosen, _list_node_checks(context), result["action"])
-    show_risks(context, [risk for risk in risks if risk.kind != UNCHECKED_SHARES.kind])
+    findings = _assess(context, chosen, _list_node_checks(context), result["action"])
+    show_findings(context, [finding for finding in findings if finding != UNCHECKED_SHARES])
 
 
 def _show_plan(context: Context, facts: Iterable[Fact]) -> None:
@@ -226,6 +231,11 @@ def plan(context: Context) -> None:
     check_absent(context)
     if run.action == NOTHING:
         context.say(result["summary"])
+        if result["open_points"]:
+            text = (
+                f"That recovery has left {count(result['open_points'], 'open point')}, which this run has not checked."
+            )
+            context.report(OpenPoint(text, Fix(f"See its record in {context.directory}.")))
     else:
         details = one_plan.label(one_plan.DETAIL, result["summary"])
         _show_plan(context, [*plan_summary.iter_nodes(context, result), *details])
@@ -342,10 +352,7 @@ def note_origin(context: Context) -> None:
 
 
 def check_risks(context: Context) -> None:
-    """Fail if the key shares are too few, or if the snapshot has a risk that the operator has not accepted.
-
-    If the leases are the only such risk, the next step asks the operator.
-    """
+    """Fail if the key shares are too few, or if the operator does not accept a risk."""
     count_key_shares(context)
     judge_risks(context, _find_risks(context))
 
@@ -355,43 +362,40 @@ def check_risks_without_shares(context: Context) -> None:
     judge_risks(context, [risk for risk in _find_risks(context) if risk != UNCHECKED_SHARES])
 
 
-def _find_risks(context: Context) -> list[Risk]:
+def _find_risks(context: Context) -> list[Finding]:
     checks = _list_node_checks(context)
-    if context.run.action != VERIFY and not context.settings.allow_audit_removal:
-        _check_audit_stanzas(context, checks)
-    return _assess(context, context.state["chosen"], checks, context.run.action)
+    findings = _assess(context, context.state["chosen"], checks, context.run.action)
+    return findings if context.run.action == VERIFY else [*_check_audit_stanzas(context, checks), *findings]
 
 
-def _assess(context: Context, chosen: ChosenSnapshot, checks: list[dict[str, Any]], action: str | None) -> list[Risk]:
+def _assess(
+    context: Context, chosen: ChosenSnapshot, checks: list[dict[str, Any]], action: str | None
+) -> list[Finding]:
     clients = [context.client(url) for url in context.running]
     return assess(chosen, clients, checks, context.settings.shares, restored=action == VERIFY)
 
 
-def show_risks(context: Context, risks: Iterable[Risk]) -> None:
-    """Add the risks to the plan."""
-    one_plan.add(context, [Fact(CAUTION, risk.message) for risk in risks])
+def show_findings(context: Context, findings: Iterable[Finding]) -> None:
+    """Add the findings to the plan."""
+    facts = [Fact(one_plan.RISK if isinstance(one, Risk) else one_plan.NOTE, one.text) for one in findings]
+    one_plan.add(context, facts)
 
 
-def judge_risks(context: Context, risks: Sequence[Risk]) -> None:
-    """Show and keep the risks. Raises RecoveryError for one that the operator must accept with a variable."""
-    settings = context.settings
-    summary = context.clean(summarize(risks, settings.accepted_risks))
-    stopping = [risk for risk in risks if risk.stops and risk.kind not in settings.accepted_risks]
-    show_risks(context, [risk for risk in risks if risk not in stopping])
-    if [risk.kind for risk in stopping] == ["leases"] and not context.run.check_mode:
-        show_risks(context, stopping)
-        context.journal.get(RestoreRun).lease_refusal = summary["problem"]
-    elif summary["problem"]:
-        raise RecoveryError(summary["problem"])
-    remaining = context.clean([risk.message for risk in risks if risk.remains])
-    context.save({"risks": summary["risks"], "node_problems": remaining})
-
-
-def check_lease_answer(context: Context) -> None:
-    """Fail unless the operator has accepted the revocations. Without a terminal, the answer is empty."""
-    answer = context.settings.typed.get(LEASES) or ""
-    if answer.strip().lower() != "yes":
-        raise RecoveryError(context.journal.get(RestoreRun).lease_refusal)
+def judge_risks(context: Context, findings: Sequence[Finding]) -> None:
+    """Show and keep the findings. Raises RiskError unless the operator accepts the risks among them."""
+    risks = [finding for finding in findings if isinstance(finding, Risk)]
+    if context.settings.is_drill:
+        # The nodes of a drill cannot reach the databases, so they revoke nothing.
+        risks = [risk for risk in risks if risk.name != LEASES]
+    # The question shows the risks.
+    asked = [risk.text for risk in risks]
+    show_findings(context, [finding for finding in findings if finding.text not in asked])
+    context.require(*risks)
+    context.journal.get(RestoreRun).has_asked_about_risks = bool(risks) and not context.run.check_mode
+    faults = [finding.text for finding in findings if isinstance(finding, OpenPoint)]
+    context.save(
+        {"risks": context.clean(list(map(describe_finding, findings))), "node_problems": context.clean(faults)}
+    )
 
 
 def count_key_shares(context: Context) -> None:
@@ -401,13 +405,13 @@ def count_key_shares(context: Context) -> None:
         settings.check_shares()
     if run.action == REPLACE and not settings.target_token:
         settings.check_shares(of_target=True)
-    count = len(settings.shares)
-    was_not_asked = run.check_mode and not count
+    given = len(settings.shares)
+    was_not_asked = run.check_mode and not given
     # With too few key shares, the temporary cluster would get a lower threshold, and keep it until a restart.
-    if count < run.key_threshold and not was_not_asked:
+    if given < run.key_threshold and not was_not_asked:
         alternative = "" if run.is_shamir else " If you set vault_recovery_auth, you need no key shares."
         raise RecoveryError(
-            f"Cannot recover with {count} distinct key share{'s' * (count != 1)}: the snapshot needs at least "
+            f"Cannot recover with {count(given, 'distinct key share')}: the snapshot needs at least "
             f"{run.key_threshold}. Run the playbook again and enter enough key shares, or set "
             f"vault_key_shares.{alternative}"
         )
@@ -428,10 +432,12 @@ def _list_node_checks(context: Context) -> list[dict[str, Any]]:
     return [{"item": host, **(reports[host]["server"] or {"msg": reports[host]["error"]})} for host in hosts]
 
 
-def _check_audit_stanzas(context: Context, checks: list[dict[str, Any]]) -> None:
+def _check_audit_stanzas(context: Context, checks: list[dict[str, Any]]) -> Iterator[Risk]:
     if missing := find_missing_stanzas(checks, _get_manifest(context).get("audit_stanzas")):
-        raise RecoveryError(
-            f"Cannot restore: the nodes have different audit stanzas. {' '.join(missing)} As the leader, OpenBao "
-            "removes any audit device that has no stanza. Copy the source cluster's audit stanzas to every node, and "
-            "restart OpenBao. To restore anyway, set vault_recovery_allow_audit_removal to true."
+        yield Risk(
+            "audit_removal",
+            f"The nodes have different audit stanzas. {' '.join(missing)} As the leader, OpenBao removes any audit "
+            "device that has no stanza.",
+            Fix("Copy the source cluster's audit stanzas to every node, and restart OpenBao."),
+            Setting("vault_recovery_allow_audit_removal", "true"),
         )

@@ -70,7 +70,7 @@ class RestoreRun(Stored):
         lacks_target_token: the same is true for the cluster that the run replaces.
         is_half_initialized: the log of the first node shows that its initialization was interrupted.
         has_escrow: the nodes lack the snapshot's seal, and an escrow snapshot can take its place.
-        lease_refusal: the error if the operator does not accept that leases are revoked. Empty without that question.
+        has_asked_about_risks: the run has met a risk, so the operator may have taken minutes.
         safety_key_generation: identifies the keys of the cluster that is replaced.
         root_accessor: accessor of the generated root token that has sent the snapshot to that cluster.
         has_sealed: this run has seen that the restore sealed the cluster.
@@ -92,7 +92,7 @@ class RestoreRun(Stored):
     is_half_initialized: bool = False
     has_escrow: bool = False
     plan: RestorePlan = field(default_factory=RestorePlan)
-    lease_refusal: str = ""
+    has_asked_about_risks: bool = False
     safety_key_generation: str | None = None
     root_accessor: str = ""
     has_sealed: bool = False

@@ -13,6 +13,7 @@ from . import (
     data_steps,
     escrow_steps,
     host_steps,
+    key_shares,
     lease_steps,
     newer_state,
     pod_steps,
@@ -59,19 +60,18 @@ class Step(BaseStep):
     )
     FIND_ESCROW = Work(2, escrow_steps.find_escrow)
     PREVIEW = Work(2, preflight_steps.preview)
-    ASK_RECOVERY_SHARES = Work(2, need=prompts.RECOVERY_SHARES)
+    ASK_RECOVERY_SHARES = Work(2, need=key_shares.RECOVERY_SHARES)
     COMBINE = Work(2, escrow_steps.combine, title="Combine the snapshot with the escrow")
     DROP_LEASES = Work(2, lease_steps.drop, title="Leave out the leases")
     ASK_LOGIN = Work(2, need=prompts.LOGIN)
     ASK_TARGET_TOKEN = Work(2, need=Interview(preflight_steps.ask_target_token))
     PLAN = Work(2, preflight_steps.plan)
     CHECK_RISKS_WITHOUT_SHARES = Work(2, preflight_steps.check_risks_without_shares)
-    ASK_KEY_SHARES = Work(2, need=prompts.KEY_SHARES)
+    ASK_KEY_SHARES = Work(2, need=key_shares.KEY_SHARES)
     QUERY_ORIGIN = Work(
         2, preflight_steps.note_origin, OnHosts("Query the source cluster again", preflight_steps.request_origin)
     )
     CHECK_RISKS = Work(2, preflight_steps.check_risks)
-    ASK_LEASES = Work(2, preflight_steps.check_lease_answer, prompts.LEASES)
     QUERY_ORIGIN_AGAIN = Work(
         2, preflight_steps.note_origin, OnHosts("Query the source cluster again", preflight_steps.request_origin)
     )

@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
+import shlex
 import time
 from contextlib import suppress
 
 from ....base.disk.files import read_json
 from ....base.errors import RecoveryError, VaultAuthError, VaultError, VaultMissedRestoreError, VaultUnreachableError
+from ....report.model import Fix, OpenPoint
 from ....vault_api.mounts.canaries import Reads
 from ....vault_api.nodes.cluster import read_cluster, wait_for
 from ....vault_api.nodes.join import HalfJoinedError
@@ -154,7 +156,7 @@ def _revoke_restore_token(context: Context) -> None:
                 client = context.client(context.nodes[0], token)
                 client.request("POST", "auth/token/revoke-accessor", json={"accessor": accessor})
         except VaultError as error:
-            context.warn(
-                f"Cannot revoke a root token that this recovery generated ({error}). Run 'vault token revoke "
-                f"-accessor {accessor}'."
+            text = f"Cannot revoke a root token that this recovery generated ({error})."
+            context.report(
+                OpenPoint(text, Fix("Run:", shlex.join(["vault", "token", "revoke", "-accessor", accessor])))
             )
