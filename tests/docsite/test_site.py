@@ -49,9 +49,10 @@ def test_printed_runbook_cuts_off_no_command(browser: Browser) -> None:
     assert max(browser.value(hidden)) <= 1
 
 
-def test_link_of_an_installed_rule_opens_the_shared_runbook(browser: Browser) -> None:
-    browser.open(OUTPUT / "docs/runbooks/alerts/filesystem-filling-up.html")
-    wait_for("the redirect", lambda: browser.value("location.pathname").endswith("/filesystem-almost-full.html"))
+def test_link_of_an_installed_rule_opens_the_shared_runbook() -> None:
+    pointer = OUTPUT / "docs/runbooks/alerts/filesystem-filling-up.html"
+    (target,) = re.findall(r'<meta content="0; url=(.+?)" http-equiv="refresh"', pointer.read_text())
+    assert "FilesystemFillingUp:" in pointer.with_name(target).read_text()
 
 
 def test_search_finds_an_alert(browser: Browser) -> None:
