@@ -136,7 +136,7 @@ def test_openbao_2_7_needs_a_working_kms_plugin(tmp_path: Path) -> None:
         "command": "kms-aws",
     }
     with create_site(tmp_path, "openbao", 1, **PROGRAMS["openbao"]) as site:
-        assert "WARNING: OpenBao 2.7 has no built-in awskms seal" in site.run("deploy_vault").flat_output
+        assert "OpenBao 2.7 has no built-in awskms seal" in site.run("deploy_vault").flat_output
         assert (
             "unsupported field typo" in site.run("deploy_vault", rc=2, vault_server_extra_config="typo = 1").flat_output
         )

@@ -22,7 +22,7 @@ NEEDS_LOGIN = {
     "roles/dr_drill/tasks/finish.yml": {"drill_signature"},
     "roles/vault_server/tasks/check_mounts.yml": {"_vault_mounts_info"},
     "roles/vault_server/tasks/restart.yml": {"vault_step_down"},
-    "roles/vault_server/tasks/verify.yml": {"vault_audit_file"},
+    "roles/vault_server/tasks/audit.yml": {"vault_audit_file"},
     "roles/vault_server/tasks/votes.yml": {"_vault_standby_votes"},
     "roles/vault_server/tasks/wait.yml": {"vault_cluster_info"},
 }

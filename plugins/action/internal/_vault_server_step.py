@@ -10,10 +10,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible.errors import AnsibleError
-from ansible.utils.display import Display
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note, OpenPoint
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.large_files import identify
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.node.server.saved import Entry, select
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.streams import open_large
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.bundle import BundleAction
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.uploads import uploaded
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import to_plain
@@ -59,9 +60,10 @@ class ActionModule(BundleAction):
         for sha256 in (sha256 for peer in peers for sha256 in _list_large_files(peer)):
             files.pop(sha256, None)
         result = self._call("upload", {**options, "files": files}) if files else {}
-        notes = [result["msg"]] if result.get("failed") else result.get("notes", [])
-        for note in filter(None, [own["reason"], *notes]):
-            Display().warning(f"{host}: {note}")
+        if result.get("failed"):
+            run_state.report(OpenPoint(result["msg"]), host=host)
+        if own["reason"]:
+            run_state.report(Note(own["reason"]), host=host)
         saved = {"server": own["server"], "reason": own["reason"], "stored": result.get("stored", [])}
         return {**saved, "changed": bool(result.get("changed"))}
 

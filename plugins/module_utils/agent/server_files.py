@@ -58,11 +58,11 @@ def _upload(
     config: Mapping[str, Any], files: Mapping[str, IO[bytes]], paths: Mapping[str, str], options: argparse.Namespace
 ) -> dict[str, object]:
     from ..base.hiding.redaction import Redactor  # noqa: PLC0415
+    from ..report.model import Note, OpenPoint  # noqa: PLC0415
     from ..vault.backup.server_files import iter_exposures, upload  # noqa: PLC0415 - detection must start quickly
     from ..vault.stores.options import parse_stores  # noqa: PLC0415
 
     changed, stored = False, set()
-    notes: list[str] = []
     remarks: list[Remark] = []
     for store in parse_stores(config.get("destinations"), "destinations"):
         for sha256, file in files.items():
@@ -77,10 +77,10 @@ def _upload(
                 )
                 stored.add(sha256)
             except (CustodesError, OSError) as error:
-                notes.append(f"Cannot save {paths[sha256]}: {error}")
+                remarks.append(OpenPoint(f"Cannot save {paths[sha256]}: {error}"))
         try:
-            notes += iter_exposures(store, files)
+            remarks += map(Note, iter_exposures(store, files))
         except CustodesError as error:
-            notes.append(f"Cannot check the earlier uploads for secrets: {error}")
-    notes += map(str, remarks)
-    return {"changed": changed, "stored": sorted(stored), "notes": list(map(Redactor(config).text, notes))}
+            remarks.append(Note(f"Cannot check the earlier uploads for secrets: {error}"))
+    result = {"changed": changed, "stored": sorted(stored), "remarks": [remark.to_dict() for remark in remarks]}
+    return dict(Redactor(config).result(result))

@@ -302,7 +302,3 @@ class BaselineTooNew(DetectionError):  # noqa: N818
 
 class NodeStartError(RestoredNodeError):
     """The empty node does not start with its seal, so the snapshot was not tried."""
-
-
-class DeadMountError(CustodesError):
-    """The plugin of a mount does not run, or would not run after a change."""

@@ -2,16 +2,16 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fail if a mount is dead, or would be dead under another version."""
+"""Report the mounts that are dead, or would be dead under another version."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: _vault_mounts_info
-short_description: (Internal) Fail if a mount is dead, or would be dead under another version
+short_description: (Internal) Report the mounts that are dead, or would be dead under another version
 description:
   - This module is private to the role C(vault_server), and can change in any release.
-  - It checks the root namespace. If it cannot list the mounts, it only warns.
+  - It checks the root namespace. Before a change, a dead mount is a risk. Afterward, it is an open point.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -30,6 +30,11 @@ options:
   version:
     description: Text with the new version. Without this option, the module tests the running version.
     type: str
+  earlier_versions:
+    description: Versions that the nodes ran before their restart.
+    type: list
+    elements: str
+    default: []
 """
 
 EXAMPLES = r"""
@@ -64,12 +69,15 @@ def _check(module: SecurityDrModule) -> bool:
     try:
         with module.session(serving[0].url) as client:
             if version:
-                mount_guard.check_before(client, product, version)
+                module.consent.require(*mount_guard.list_risks(client, product, version))
             else:
-                mount_guard.check_after(client.for_leader())
+                module.report(*mount_guard.list_open_points(client.for_leader()))
     except VaultError as error:
-        risk = f"{product} {version} removes built-in plugins, but it" if version else "It"
-        module.warn(f"{risk} is not known whether every mount works. Set vault_server_auth to check that. {error}")
+        if version:
+            module.consent.require(mount_guard.describe_unknown_risk(product, version, str(error)))
+        else:
+            is_upgrade = bool(set(module.params["earlier_versions"]) - {node.version for node in serving})
+            module.report(mount_guard.describe_unchecked(str(error), is_upgrade=is_upgrade))
         return False
     return True
 
@@ -81,6 +89,7 @@ def main() -> None:
             "nodes": {"type": "list", "elements": "str", "required": True},
             "product": {"type": "str", "choices": ["Vault", "OpenBao"]},
             "version": {"type": "str"},
+            "earlier_versions": {"type": "list", "elements": "str", "default": []},
         },
         required_by={"version": "product"},
     )

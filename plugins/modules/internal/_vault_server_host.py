@@ -112,9 +112,11 @@ def main() -> None:
             upload as server_upload,
         )
 
-        return server_upload.upload(
+        result = server_upload.upload(
             run, job["agent_name"], job["files"], reads_back=job["reads_back"], check_mode=check_mode
         )
+        module.report(*result.pop("remarks"))
+        return result
 
     def survey() -> Result:
         found = blank_host.survey(job["footprint"], job["recovery_id"], job["address"], job["names"])
@@ -169,8 +171,7 @@ def main() -> None:
         )
 
         result = audit_rotation.set_up(audit_rotation.AuditFile(**job), check_mode=check_mode)
-        for warning in result.pop("warnings"):
-            module.warn(warning)
+        module.report(*result.pop("remarks"))
         return result
 
     if check_mode and module.params["step"] in ("install", "start"):

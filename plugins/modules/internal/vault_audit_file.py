@@ -64,6 +64,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.mounts.audit import (
     enable_file,
     file_device,
+    list_audit_logs,
 )
 
 
@@ -83,9 +84,11 @@ def main() -> None:
                     "device at another path (the device option), then disable the old one with 'vault audit disable "
                     f"{device}'. Nothing was changed."
                 )
-            if current_path is None and not module.check_mode:
+            # A second device for the same file would log each request twice.
+            is_missing = current_path is None and desired_path not in list_audit_logs(client)
+            if is_missing and not module.check_mode:
                 enable_file(client, device, desired_path)
-        return {"changed": current_path is None, "file_path": desired_path}
+        return {"changed": is_missing, "file_path": desired_path}
 
     module.run(action)
 

@@ -66,7 +66,7 @@ vault_server_plugin_directory: /usr/local/lib/{{ vault_server_product }}-plugins
 vault_server_telemetry: "{{ __vault_server_telemetry_default }}"
 vault_server_metrics_unauthenticated: false
 # Audit log file, which logrotate rotates daily. If empty, the role does not enable an audit device. If the product is Vault,
-# the role enables the device only with vault_server_auth.
+# the role enables the device with vault_server_auth, or else with your own token.
 vault_server_audit_file: ""
 
 # Credentials (Vault module options) used to step down the leader, check fault tolerance and enable the audit device. If

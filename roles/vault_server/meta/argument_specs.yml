@@ -170,7 +170,7 @@ argument_specs:
         default: false
       vault_server_audit_file:
         description: >-
-          Audit log on each node, in O(vault_server_log_directory). On Vault, enabling the device needs O(vault_server_auth). On OpenBao,
+          Audit log on each node, in O(vault_server_log_directory). On Vault, enabling the device needs O(vault_server_auth) or your own token. On OpenBao,
           the role writes an C(audit) stanza. You cannot change the path afterward. The role lets logrotate rotate the file, unless your own
           configuration of logrotate covers it.
         type: str
@@ -181,7 +181,7 @@ argument_specs:
             before its restart, and the role restarts the next node only when the cluster can tolerate the loss of a node.
           - The credentials need C(update) and C(sudo) on C(sys/step-down), and C(read) on C(sys/storage/raft/configuration) and
             C(sys/storage/raft/autopilot/state). To enable the audit device, they also need C(read), C(update) and C(sudo) on C(sys/audit) and
-            C(sys/audit/file).
+            C(sys/audit/file). To test the mounts, they need C(read) on C(sys/mounts) and C(sys/auth).
           - If a node of OpenBao's standby site votes, the role demotes it with these credentials, or else with your own token. That needs
             C(update) on C(sys/storage/raft/demote).
         type: dict

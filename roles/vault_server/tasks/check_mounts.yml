@@ -5,6 +5,7 @@
     nodes: "{{ __vault_server_nodes }}"
     product: "{{ __vault_server_traits.title }}"
     version: "{{ __vault_server_next_version | default(omit) }}"
+    earlier_versions: "{{ __vault_server_cluster.nodes | default([]) | map(attribute='version') | select | list }}"
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_server_login }}"
   delegate_to: localhost

@@ -1,5 +1,5 @@
 ---
-# __vault_server_version_text contains the version that will be installed. If the text has no version number, the role only warns.
+# __vault_server_version_text contains the version that will be installed. If the text has no version number, the role only adds a note.
 - name: Fail if this version needs a KMS plugin
   ansible.builtin.fail:
     msg: >-
@@ -8,6 +8,6 @@
       vault_server_kms_plugin, or stay on OpenBao 2.6.
   when: __vault_server_version_text | regex_search('[0-9]+[.][0-9]+') | default('0', true) is version('2.7', '>=')
 
-- name: Warn that the next version needs a KMS plugin
-  ansible.builtin.debug:
-    msg: "WARNING: OpenBao 2.7 has no built-in {{ vault_server_seal_type }} seal. Set vault_server_kms_plugin before you upgrade."
+- name: Note that the next version needs a KMS plugin
+  custodes.security_dr._report:
+    note: "OpenBao 2.7 has no built-in {{ vault_server_seal_type }} seal. Set vault_server_kms_plugin before you upgrade."

@@ -1,8 +1,11 @@
 ---
-- name: Show that there is no cluster to follow yet
-  ansible.builtin.debug:
-    msg: >-
-      WARNING: no node of the active site served requests when this run began, so the playbook has not verified that this site follows it
+- name: Report that there is no cluster to follow
+  custodes.security_dr._report:
+    note: "{{ __vault_server_unverified if __vault_server_active_is_new else omit }}"
+    open_point: "{{ omit if __vault_server_active_is_new else __vault_server_unverified }}"
+  vars:
+    __vault_server_unverified: >-
+      No node of the active site served requests when this run began, so the playbook has not verified that the standby site follows it
       and has no vote. Run the playbook again when the active site is initialized and unsealed.
   run_once: true # noqa: run-once[task]
   when: __vault_server_sites.serving_url | length == 0

@@ -21,7 +21,7 @@
     record: "{{ __vault_server_site.record | combine({'service': vault_server_service, 'data_path': vault_server_data_path}) }}"
     service: "{{ vault_server_service }}"
 
-- name: Show that the server stays stopped
-  ansible.builtin.debug:
-    msg: "{{ __vault_server_traits.title }} is configured and stopped. Only fail_over_vault or fail_back_vault starts it on this host."
+- name: Note that the server stays stopped
+  custodes.security_dr._report:
+    note: "{{ __vault_server_traits.title }} is configured and stopped. Only fail_over_vault or fail_back_vault starts it on this host."
   when: __vault_server_stays_stopped

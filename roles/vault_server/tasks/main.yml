@@ -65,3 +65,7 @@
 - name: Check the state of every node
   ansible.builtin.include_tasks: verify.yml
   when: not __vault_server_stays_stopped and not ansible_check_mode
+
+- name: Fail if a part of the deployment is not done
+  custodes.security_dr._report:
+    end: role

@@ -16,24 +16,19 @@
         wait_timeout: "{{ vault_server_wait_timeout }}"
       register: __vault_server_now
 
-    - name: Enable the audit device
-      custodes.security_dr.vault_audit_file:
-        url: "{{ __vault_server_now.nodes | selectattr('serving') | map(attribute='url') | first }}"
-        file_path: "{{ vault_server_audit_file }}"
-      module_defaults:
-        group/custodes.security_dr.vault: "{{ __vault_server_login }}"
-      when:
-        - vault_server_audit_file | length > 0 and not __vault_server_traits.audit_stanzas
-        - vault_server_auth | length > 0
-        - __vault_server_now.nodes | selectattr('serving') | length > 0
-        # Enable the device only if this run has configured every node. A node without the log directory could not become the leader.
-        - __vault_server_hosts | map('extract', hostvars) | rejectattr('__vault_server_outdated', 'defined') | length == 0
-
     - name: Show the state of the cluster
       ansible.builtin.debug:
         msg: >-
           {{ __vault_server_batch | zip(__vault_server_now.nodes | map(attribute='state'))
           | map('join', ' is ') | list }}
+
+- name: Enable the audit device
+  ansible.builtin.include_tasks: audit.yml
+  run_once: true # noqa: run-once[task]
+  when:
+    - vault_server_audit_file | length > 0 and not __vault_server_traits.audit_stanzas
+    # With `serial`, the last batch does this.
+    - __vault_server_unconfigured_hosts | intersect(ansible_play_hosts) | difference(ansible_play_batch) | length == 0
 
 - name: Check the mounts after a restart
   ansible.builtin.include_tasks: check_mounts.yml

@@ -44,6 +44,13 @@ __vault_server_site: "{{ __vault_server_sites.hosts[inventory_hostname] | defaul
 __vault_server_stays_stopped: "{{ inventory_hostname in __vault_server_sites.stopped | default([]) }}"
 __vault_server_is_follower: "{{ __vault_server_site.follower | default(false) }}"
 __vault_server_joins_in_turn: "{{ __vault_server_is_follower and __vault_server_sites.serving_url | length > 0 and not ansible_check_mode }}"
+# Only the operator can initialize a new cluster. Its nodes respond as not initialized, or this run installs them.
+__vault_server_active_nodes: "{{ __vault_server_active.nodes | default([]) }}"
+__vault_server_installs_active: >-
+  {{ __vault_server_sites.active | length > 0 and not __vault_server_sites.active | intersect(hostvars['localhost'].__vault_sites.deployed) }}
+__vault_server_active_is_new: >-
+  {{ __vault_server_active_nodes | selectattr('initialized') | length == 0
+  and (__vault_server_active_nodes | selectattr('reachable') | length > 0 or __vault_server_installs_active) }}
 __vault_server_lacks_keys: "{{ vault_server_seal_type == 'shamir' and vault_server_unseal_keys | length == 0 }}"
 __vault_server_join_advice: >-
   The nodes need the cluster's seal key, and both sites must reach each other's API port and cluster port.
@@ -66,6 +73,8 @@ __vault_server_batch: >-
 __vault_server_batch_urls: "{{ __vault_server_batch | map('extract', hostvars, 'vault_api_addr') | map('custodes.security_dr.server_address') }}"
 __vault_server_outdated_hosts: >-
   {{ __vault_server_batch | map('extract', hostvars) | selectattr('__vault_server_outdated') | map(attribute='inventory_hostname') }}
+__vault_server_unconfigured_hosts: >-
+  {{ __vault_server_hosts | map('extract', hostvars) | rejectattr('__vault_server_outdated', 'defined') | map(attribute='inventory_hostname') }}
 __vault_server_peers: "{{ __vault_server_hosts | reject('==', inventory_hostname) | list }}"
 __vault_server_nodes: >-
   {{ __vault_server_live_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | map('custodes.security_dr.server_address') | list }}

@@ -271,6 +271,10 @@ class TestAuditFile:
         assert {result["file_path"] for result in run.check_and_apply_twice()} == {"/var/log/vault/audit.log"}
         assert devices["file/"] == {"type": "file", "options": {"file_path": "/var/log/vault/audit.log"}}
 
+    def test_adds_no_second_device_for_the_same_file(self, vault: FakeVault, capsys: Capture) -> None:
+        vault.on("GET", "sys/audit", {"data": {"main/": {"type": "file", "options": {"file_path": "/audit.log"}}}})
+        assert not for_vault(capsys, "vault_audit_file", token="hvs.theToken", file_path="/audit.log")()["changed"]
+
     @pytest.mark.parametrize(
         ("device", "expected"),
         [

@@ -7,14 +7,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...base.errors import DeadMountError
+from ...report.model import Fix, Note, OpenPoint, Remark
+from ...report.risks import Risk, Setting
 from ..client import VaultClient
 from ..nodes.health import NodeHealth
 from ..products import parse_version
 from ..survey import Survey
 from .dead import format_mounts, is_dead, list_lacking, predict_dead
 
-_ACCEPT = "To accept this, set vault_server_accept_dead_mounts=true."
+_ACCEPT = Setting("vault_server_accept_dead_mounts", "true")
+_LOG_IN = Fix("Log in, or set vault_server_auth to a login that can list the mounts.")
 
 
 def removes_plugins(nodes: Sequence[NodeHealth], product: str, version: str) -> bool:
@@ -22,24 +24,46 @@ def removes_plugins(nodes: Sequence[NodeHealth], product: str, version: str) -> 
     return any(list_lacking(product, version) - list_lacking(node.product, node.version) for node in nodes)
 
 
-def check_before(client: VaultClient, product: str, version: str) -> None:
-    """Raise DeadMountError if the new version lacks the plugin of a working mount. Raises VaultError."""
+def list_risks(client: VaultClient, product: str, version: str) -> list[Risk]:
+    """Return the risk that the new version lacks the plugin of a working mount, or nothing. Raises VaultError."""
     survey = Survey(client)
     dying = [mount for mount in predict_dead(survey.mounts(), product, version) if not is_dead(survey, mount)]
-    if dying:
-        raise DeadMountError(
-            f"Cannot change to {product} {'.'.join(map(str, parse_version(version)))}: it lacks the plugins of "
-            f"{format_mounts(dying)}. These mounts would stop working, and the present version may not run on the "
-            "data afterward. No node was stopped. To see all that would break, run prove-vault.yml with "
-            f"-e vault_binary=PATH in your recovery kit (the playbook prove_vault). {_ACCEPT}"
-        )
+    if not dying:
+        return []
+    text = (
+        f"{_name_release(product, version)} lacks the plugins of {format_mounts(dying)}. These mounts would stop "
+        "working, and the present version may not run on the data afterward."
+    )
+    advice = (
+        "To see all that would break, run prove-vault.yml with -e vault_binary=PATH in your recovery kit (the playbook "
+        "prove_vault)."
+    )
+    return [Risk("dead_mounts", text, Fix(advice), _ACCEPT)]
 
 
-def check_after(client: VaultClient) -> None:
-    """Raise DeadMountError if a mount is dead. Raises VaultError."""
+def describe_unknown_risk(product: str, version: str, reason: str) -> Risk:
+    """Return the risk of a new version whose effect on the mounts cannot be checked."""
+    text = f"{_name_release(product, version)} removes built-in plugins, and the mounts cannot be listed. {reason}"
+    return Risk("unchecked_mounts", text, _LOG_IN, _ACCEPT)
+
+
+def list_open_points(client: VaultClient) -> list[OpenPoint]:
+    """Return an open point if a mount is dead after a restart. Raises VaultError."""
     survey = Survey(client)
-    if dead := [mount for mount in survey.mounts() if is_dead(survey, mount)]:
-        raise DeadMountError(
-            f"The nodes were restarted and serve requests, but the plugins of {format_mounts(dead)} do not run. "
-            f"Install these plugins. Do not disable a mount: that deletes its data. {_ACCEPT}"
-        )
+    dead = [mount for mount in survey.mounts() if is_dead(survey, mount)]
+    if not dead:
+        return []
+    text = f"The nodes were restarted and serve requests, but the plugins of {format_mounts(dead)} do not run."
+    return [OpenPoint(text, Fix("Install these plugins. Do not disable a mount: that deletes its data."))]
+
+
+def describe_unchecked(reason: str, *, is_upgrade: bool) -> Remark:
+    """Return the remark for mounts that cannot be listed after a restart. The same version has the same plugins."""
+    if is_upgrade:
+        text = f"The nodes run another version, and it is not known whether every mount works. {reason}"
+        return OpenPoint(text, Fix("Read from each mount. Before the next upgrade, log in or set vault_server_auth."))
+    return Note(f"The mounts were not tested after the restart. {reason}", _LOG_IN)
+
+
+def _name_release(product: str, version: str) -> str:
+    return f"{product} {'.'.join(map(str, parse_version(version)))}"

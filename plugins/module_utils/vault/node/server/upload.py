@@ -13,9 +13,10 @@ from contextlib import suppress
 from typing import Any
 
 from ....base.disk.files import read_json
-from ....base.errors import FileError, ServiceError
+from ....base.errors import FileError
 from ....base.text import shorten_output
 from ....base.untrusted import load_json
+from ....report.model import Note, OpenPoint, load_remark
 from ....services.program import AGENT
 from ...stores.identity import identify
 
@@ -38,7 +39,7 @@ def upload(
     reads_back: bool,
     check_mode: bool,
 ) -> dict[str, Any]:
-    """Return the result of agent/server_files.py. `files` has the paths by checksum. Raises ServiceError."""
+    """Return the result of agent/server_files.py, with `Remark` objects. `files` has the paths by checksum."""
     command = [AGENT, "server-files", "--config", _locate_config(agent_name)]
     has_agent = os.path.exists(command[-1])
     command += [flag for flag, is_set in (("--read-back", reads_back), ("--check", check_mode)) if is_set]
@@ -46,10 +47,15 @@ def upload(
     status, output = run(command) if has_agent else (1, "this host has no snapshot agent.")
     if status and check_mode:
         # A real run installs or upgrades the agent first.
-        return {"changed": True, "stored": sorted(files)}
+        return {"changed": True, "stored": sorted(files), "remarks": []}
     if status:
-        raise ServiceError(f"Cannot upload {', '.join(files.values())}: {shorten_output(output)}")
-    return dict(load_json(output.splitlines()[0], dict))
+        # Without an agent, the operator has chosen that this host has no access to the stores.
+        remark_type = OpenPoint if has_agent else Note
+        text = f"Cannot upload {', '.join(files.values())}: {shorten_output(output)}"
+        return {"changed": False, "stored": [], "remarks": [remark_type(text)]}
+    result = load_json(output.splitlines()[0], dict)
+    # In check mode, the agent may be that of an earlier release.
+    return {**result, "remarks": list(map(load_remark, result.get("remarks", ())))}
 
 
 def _locate_config(agent_name: str) -> str:

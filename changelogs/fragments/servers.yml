@@ -1,0 +1,18 @@
+---
+breaking_changes:
+  - >-
+    Vault: ``deploy_vault`` fails if an initialized Vault does not write ``vault_server_audit_file``, and the role cannot enable the
+    device. Log in or set ``vault_server_auth``, and run it once without ``--limit``.
+  - >-
+    Vault: without a login that can list the mounts, ``deploy_vault`` stops before a version that removes built-in plugins, and fails
+    after any other upgrade. Log in, or set ``vault_server_auth`` or ``vault_server_accept_dead_mounts``.
+  - >-
+    Vault: ``deploy_vault`` fails if it cannot verify that OpenBao's standby site follows, because the active site is sealed or down.
+    Run it again when that site serves requests.
+  - >-
+    Vault: ``protect_vault`` fails if the agent cannot store the server's program or a plugin. Repair the store, or set
+    ``vault_protect_save_program`` to ``false``.
+bugfixes:
+  - >-
+    Vault: ``deploy_vault`` enables the audit device for ``vault_server_audit_file`` with your own token if ``vault_server_auth`` is not
+    set. It silently left Vault without that device.
