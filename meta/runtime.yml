@@ -57,6 +57,8 @@ plugin_routing:
       action_plugin: custodes.security_dr.internal._reporting
     internal._vault_kit_record:
       action_plugin: custodes.security_dr.internal._reporting
+    internal._log_service_info:
+      action_plugin: custodes.security_dr.internal._reporting
     internal._vault_mounts_info:
       action_plugin: custodes.security_dr.internal._reporting
     internal._vault_server_host:
@@ -169,6 +171,8 @@ plugin_routing:
       redirect: custodes.security_dr.internal._log_pods
     _log_proof:
       redirect: custodes.security_dr.internal._log_proof
+    _log_service_info:
+      redirect: custodes.security_dr.internal._log_service_info
     _log_sources_info:
       redirect: custodes.security_dr.internal._log_sources_info
     _monitoring_assessment:

@@ -29,9 +29,9 @@
       register: __custodes_start
       tags: always
 
-    - name: Show whether the recovery kit lacks a backend
-      ansible.builtin.debug:
-        msg: "{{ __log_pipeline_kit_advice }}"
+    - name: Note that the recovery kit lacks a backend
+      custodes.security_dr._report:
+        note: "{{ __log_pipeline_kit_advice | join(' ') }}"
       vars:
         __log_pipeline_kit_advice: "{{ lookup('custodes.security_dr._audit_sources', 'kit_advice') }}"
       run_once: true # noqa: run-once[task]

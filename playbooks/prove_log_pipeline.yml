@@ -32,50 +32,20 @@
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
-  vars: &way
+  vars:
     __log_pipeline_query_host: "{{ log_pipeline_query_host | default(lookup('custodes.security_dr.renamed', 'log_pipeline_query_host', default='localhost')) }}"
     __log_pipeline_tasks: "{{ lookup('custodes.security_dr._log_backends', 'tasks', query_host=__log_pipeline_query_host).value }}"
   tasks:
     - name: Choose the way of the proof
       ansible.builtin.include_tasks: "tasks/{{ __log_pipeline_tasks }}.yml"
 
-    - name: Show the result
+    - name: Show the result, and offer to send the missing lines
       custodes.security_dr._log_proof:
         step: report
-      register: __log_proof_verdict
-      when: __log_pipeline_tasks in ['prove_logs_directly', 'prove_logs_through_host']
-
-- name: Refill the backends that lack lines
-  # A syntax check has no hostvars.
-  hosts: >-
-    {{ ((hostvars is defined and groups['all'] | map('extract', hostvars) | selectattr('__log_proof_verdict.needs_refill', 'defined')
-    | map(attribute='inventory_hostname') | list) or '!all') | custodes.security_dr._hosts }}
-  strategy: ansible.builtin.linear
-  become: true
-  gather_facts: false
-  vars: *way
-  tasks:
-    - name: Ask whether to send the missing lines
-      custodes.security_dr._log_proof:
-        step: ask
       run_once: true # noqa: run-once[task]
       register: __log_proof_decision
+      when: __log_pipeline_tasks in ['prove_logs_directly', 'prove_logs_through_host']
 
-    - name: Send the lines that are still missing
-      ansible.builtin.include_tasks: "tasks/{{ __log_pipeline_tasks }}.yml"
-      vars: {__log_proof_stage: refill}
-
-    - name: Show how many lines each backend has accepted
-      custodes.security_dr._log_proof:
-        step: show_refills
-      run_once: true # noqa: run-once[task]
-
-    - name: Account for the period again
-      ansible.builtin.include_tasks: "tasks/{{ __log_pipeline_tasks }}.yml"
-      vars: {__log_proof_stage: check}
-
-    - name: Show the result after the refill
-      custodes.security_dr._log_proof:
-        step: report
-      vars: {__log_proof_stage: check}
-      register: __log_proof_verdict
+    - name: Refill the backends that lack lines
+      ansible.builtin.include_tasks: tasks/refill_logs.yml
+      when: __log_proof_decision.ends is defined

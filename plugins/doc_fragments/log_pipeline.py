@@ -37,7 +37,7 @@ options:
       - C(uri) is the whole path of a request. For V(es) and V(opensearch), you can omit the final C(/_bulk).
       - V(loki) also takes C(labels), C(hour_label) and C(tenant), which sets the header C(X-Scope-OrgID).
         V(es) and V(opensearch) take C(index), which can contain a date such as C(%Y.%m.%d). V(http) takes C(time_key),
-        and V(axiom) takes C(dataset). An option of another type causes a warning.
+        and V(axiom) takes C(dataset). An option of another type is a risk.
     type: dict
   secondary:
     description:

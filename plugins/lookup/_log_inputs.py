@@ -10,7 +10,7 @@ name: _log_inputs
 short_description: (Internal) Derive the default inputs of the current host
 description:
   - This lookup is private to the collection, and can change in any release.
-  - It warns if the inputs of a Vault node lack the audit log.
+  - It reports a note if the inputs of a Vault node lack the audit log.
 author: the custodes.security_dr authors (@custodes)
 options:
   _terms:
@@ -44,10 +44,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
-from ansible.utils.display import Display
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import default_inputs
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.default_inputs import Observation
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.sites.record import GROUPS
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import evaluate, to_plain
 
 
@@ -61,8 +61,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         settings = {name: evaluate(self._templar, name) for name in default_inputs.VARIABLES if name in variables}
         decide = default_inputs.check_given if kwargs.get("is_set") else default_inputs.choose
         choice = decide(settings, host, cluster)
-        for warning in choice.warnings:
-            Display().warning(warning)
+        run_state.report(*choice.notes)
         return [{"inputs": choice.inputs, "derived": choice.derived}]
 
 

@@ -77,7 +77,7 @@ def test_the_playbook_fails_for_the_backend_without_the_line(tmp_path: Path) -> 
         log_pipeline_backends=backends, log_pipeline_marker_file=str(tmp_path / "first"), log_pipeline_wait=0
     )
     assert result.rc != 0
-    assert f"msg: second did not return the line {(tmp_path / 'first').read_text().split()[-1]}" in result.flat_output
+    assert f"one: second did not return the line {(tmp_path / 'first').read_text().split()[-1]}" in result.flat_output
 
 
 @pytest.mark.extra

@@ -11,14 +11,12 @@ import uuid
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
-from unittest import mock
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import index as log_index
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends import search as backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.marker import new_marker
-from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from integration.run_ansible import Ansible, task
 from lab.processes import wait_for
 from lab.search import SearchServer
@@ -58,9 +56,8 @@ def write(server: SearchServer, index: str, *records: Json) -> int:
 
 
 def set_up(ansible: Ansible, server: SearchServer, index: str, **options: Any) -> Json:
-    with mock.patch.object(SecurityDrModule, "warn") as warn:
-        (result,) = ansible.run([task("log_index", url=server.url, index=index, **options)])
-    return {**result, "warnings": warn.call_args_list}
+    (result,) = ansible.run([task("log_index", url=server.url, index=index, **options)])
+    return result
 
 
 def search(ansible: Ansible, server: SearchServer, index: str, marker: str, since: float | None = None) -> Json:
@@ -92,7 +89,7 @@ def test_an_existing_index_is_reported_and_not_changed(server: SearchServer, ans
         assert "The index dated rejects some lines, because it maps log as date. Set a new index name" in message
         assert message.endswith("Nothing was changed.")
     assert "plain exists and is not a data stream" in set_up(ansible, server, "plain", data_stream=True)["msg"]
-    assert "does not apply to the existing index plain" in str(set_up(ansible, server, "plain")["warnings"])
+    assert "does not apply to the existing index plain" in set_up(ansible, server, "plain")["msg"]
     assert "custodes-dated" not in str(server.request("GET", "/_index_template"))
 
 
@@ -103,7 +100,7 @@ def test_other_templates_are_respected(server: SearchServer, ansible: Ansible) -
     assert "this collection did not create it" in set_up(ansible, server, "taken")["msg"]
     assert "theirs also matches, and its priority is 600" in set_up(ansible, server, "apps")["msg"]
     assert server.request("GET", "/_index_template") == before
-    assert "will not apply to apps: theirs" in str(set_up(ansible, server, "apps", priority=601)["warnings"])
+    assert "will not apply to apps: theirs" in str(set_up(ansible, server, "apps", priority=601)["remarks"])
     # The module repairs its own template.
     ours = server.request("GET", "/_index_template/custodes-apps")["index_templates"][0]["index_template"]
     server.request("PUT", "/_index_template/custodes-apps", {**ours, "template": {}})

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 
 from .fluent_bit import FluentBit, fluent_bit_binary
 from .processes import free_port, wait_for
@@ -42,7 +43,7 @@ class LocalPipeline:
         }  # fmt: skip
         (directory / "storage").mkdir(parents=True, exist_ok=True)
         self.log.touch()
-        assert pipeline.configure(self.params, run, check_mode=False)["validated"]
+        assert pipeline.configure(self.params, run, Consent(ask=lambda _question: "yes"), check_mode=False)["validated"]
         self.config = directory / ("custodes.yaml" if self.params["format"] == "yaml" else "custodes.conf")
         self.fluent_bit = FluentBit(binary, directory / "fluent-bit", "", port, self.params["secrets"])
         self.fluent_bit.command[-1] = str(self.config)

@@ -55,7 +55,7 @@ class Shipper:
             "metrics_port": self.port,
             **changed,
         }
-        self.options, self.warnings = rotation.exclude_rotated(options, "/")
+        self.options, self.notes = rotation.exclude_rotated(options, "/")
         self.storage = Path(self.options["storage_path"])
         self.storage.mkdir(parents=True, exist_ok=True)
         self.local_file = Path(self.options["local_file"]["path"], "all.log")

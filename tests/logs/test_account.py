@@ -118,7 +118,7 @@ def test_nothing_is_sent_without_a_terminal(estate):
     stored = estate.read_backends()
     check_account(estate, finished, stored, stored)
     assert finished.rc != 0
-    assert "Lines are missing, and none was sent." in finished.flat_output
+    assert "No line was sent." in finished.flat_output
     assert count_offered(estate) == offered
 
 
@@ -203,7 +203,7 @@ def test_a_host_that_is_down_does_not_stop_the_collection(estate):
     finally:
         estate.hosts.run(down, "systemctl", "start", "ssh.service")
     assert finished.rc != 0
-    assert f"The file lacks {down}." in finished.flat_output, finished.output
+    assert f"{down}: The file lacks lines." in finished.flat_output, finished.output
     assert list(file.parent.iterdir()) == [file]
     assert stat.S_IMODE(file.stat().st_mode) == 0o600
     entries = [json.loads(line) for line in file.read_text().splitlines()]
@@ -229,8 +229,12 @@ def test_the_timer_deletes_the_oldest_archives_above_the_limit(estate):
 
 
 def test_a_secondary_that_only_accepts_lines_is_not_proven(estate):
-    finished = deploy(estate, "--limit", HOSTS[1], fluent_bit_secondary=estate.describe_output("sink", "http"))
-    assert "but secondary cannot be proven." in finished.flat_output
+    secondary = estate.describe_output("sink", "http")
+    unproven = estate.playbook("deploy_log_pipeline").run("--limit", HOSTS[1], fluent_bit_secondary=secondary)
+    assert (unproven.rc, "1 open point" in unproven.flat_output) == (2, True), unproven.output
+    declined = {"secondary": False}
+    finished = deploy(estate, "--limit", HOSTS[1], fluent_bit_secondary=secondary, log_pipeline_search=declined)
+    assert "secondary is not proven" in finished.flat_output
 
 
 def test_a_path_that_is_one_directory_too_high_fails(estate):

@@ -174,7 +174,7 @@ def estate(tmp_path_factory):
         yield created
 
 
-def test_set_inputs_without_the_audit_file_cause_one_warning(estate):
+def test_set_inputs_without_the_audit_file_get_one_note(estate):
     variables = {"fluent_bit_inputs": [{"type": "journal"}], "vault_server_audit_file": estate.file}
     output = estate.run("deploy_log_pipeline", "--check", **variables)
     assert output.count(f"does not ship Vault's audit log {estate.file}") == 1

@@ -249,7 +249,7 @@ def test_a_line_of_every_host_reaches_both_backends(pipeline: Pipeline, capsys: 
     pipeline.secondary.kill()
     result = verify_delivery(pipeline, log_pipeline_wait=5)
     assert result.rc != 0
-    assert result.output.count("FAILED! =>") == 2, result.output
+    assert "The proof has failed on 2 of 2 hosts." in result.flat_output, result.output
     assert re.search(
         r"secondary did not return the line \S+ within 5 seconds\. secondary \(http://127", result.flat_output
     )

@@ -6,6 +6,11 @@
   vars:
     own_command: "{{ fluent_bit_binary }} -c /etc/fluent-bit/own.conf"
     drop_in: /etc/systemd/system/fluent-bit.service.d/own.conf
+    read_service: |
+      systemctl show --property=ActiveState,UnitFileState fluent-bit
+      tr '\0' ' ' < /proc/$(systemctl show --value --property=MainPID fluent-bit)/cmdline
+      stat --format='%n %a %U' /etc/systemd/system/fluent-bit.service /etc/fluent-bit/*
+      cat /etc/systemd/system/fluent-bit.service /etc/fluent-bit/own.conf
   tasks:
     - name: Remove the pipeline of the collection
       ansible.builtin.include_role:
@@ -17,32 +22,52 @@
       ansible.builtin.raw: |
         set -e
         printf '[INPUT]\n  Name tail\n  Path /var/log/own.log\n[OUTPUT]\n  Name stdout\n' > /etc/fluent-bit/own.conf
-        printf '[Service]\nExecStart={{ own_command }}\n' > /etc/systemd/system/fluent-bit.service
+        printf '[Service]\nExecStart={{ own_command }}\n[Install]\nWantedBy=multi-user.target\n' > /etc/systemd/system/fluent-bit.service
         systemctl daemon-reload
-        systemctl start fluent-bit
+        systemctl enable --now fluent-bit
       changed_when: true
 
-    - name: Preview the deployment
-      custodes.security_dr.fluent_bit_config:
-        inputs: "{{ fluent_bit_inputs }}"
-        primary: "{{ fluent_bit_primary | combine({'ca_file': lab_ca_on_host}) }}"
-        secondary: "{{ fluent_bit_secondary }}"
-        secrets: "{{ fluent_bit_secrets }}"
-        queue_max_bytes: "{{ fluent_bit_queue_max_bytes }}"
-        outage_seconds: 60
-        binary: "{{ fluent_bit_binary }}"
-        unit: "[Service]\nExecStart={{ fluent_bit_binary }} -c /etc/fluent-bit/custodes.yaml\n"
-      check_mode: true
-      register: __preview
-      failed_when: "'inputs stop: tail (/var/log/own.log). These outputs stop: stdout.' not in __preview.warnings | join"
+    - name: Read the operator's service
+      ansible.builtin.raw: "{{ read_service }}"
+      changed_when: false
+      register: __own
+
+    - name: Deploy without the operator's consent
+      block:
+        # The hosts have no such package, so only a risk before the installation gives the expected message.
+        - name: Deploy with the package
+          ansible.builtin.include_role:
+            name: custodes.security_dr.fluent_bit
+          vars:
+            fluent_bit_install: true
+
+        - name: Fail if the role has replaced the service
+          ansible.builtin.fail:
+            msg: The role has not stopped.
+      rescue:
+        - name: Check that the refusal names the pipeline and the setting
+          ansible.builtin.assert:
+            that:
+              - "'inputs stop: tail (/var/log/own.log). These outputs stop: stdout.' in ansible_failed_result.msg"
+              - "'-e custodes_accept_risks=replace_fluent_bit' in ansible_failed_result.msg"
+            fail_msg: "{{ ansible_failed_result.msg | default(ansible_failed_result) }}"
+            quiet: true
+
+    - name: Check that the refusal has changed nothing
+      ansible.builtin.raw: "{{ read_service }}"
+      changed_when: false
+      register: __refused
+      failed_when: __refused.stdout != __own.stdout
 
     - name: Deploy over the operator's pipeline
       ansible.builtin.include_role:
         name: custodes.security_dr.fluent_bit
+      vars: &accepted
+        custodes_accept_risks: [replace_fluent_bit]
 
-    - name: Check that the operator's files are kept
-      ansible.builtin.raw: test -s /etc/fluent-bit/own.conf && grep own.conf /etc/fluent-bit/fluent-bit.service.orig
-      changed_when: false
+    - name: Deploy again, which needs no consent
+      ansible.builtin.include_role:
+        name: custodes.security_dr.fluent_bit
 
     - name: Start the operator's configuration with a drop-in
       ansible.builtin.raw: |
@@ -67,7 +92,20 @@
     - name: Deploy without a change of any file
       ansible.builtin.include_role:
         name: custodes.security_dr.fluent_bit
+      vars: *accepted
 
     - name: Check that Fluent Bit runs the configuration of the collection
       ansible.builtin.raw: grep -c custodes.yaml /proc/$(systemctl show --value --property=MainPID fluent-bit)/cmdline
       changed_when: false
+
+    - name: Remove the pipeline that has replaced the operator's
+      ansible.builtin.include_role:
+        name: custodes.security_dr.fluent_bit
+      vars:
+        fluent_bit_state: absent
+
+    - name: Check that the operator's service is as it was
+      ansible.builtin.raw: "{{ read_service }}"
+      changed_when: false
+      register: __restored
+      failed_when: __restored.stdout != __own.stdout

@@ -9,7 +9,6 @@ import json
 import shlex
 from collections.abc import Mapping
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -30,13 +29,16 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.pods imp
     daemon_set,
     marker_pods,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl, ask_to_apply
+from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl import Kubectl
 from ansible_collections.custodes.security_dr.plugins.module_utils.net.kubectl_objects import apply_objects
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Fix, Note, OpenPoint
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import confirm
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.pods.statefulset import pin_context
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import Action, evaluate
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.in_process import validate_options
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.manifest_file import parse_manifest, write_file
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude_without_report
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.values import hide, read_consent
 
 Result = dict[str, Any]
@@ -74,23 +76,24 @@ class ActionModule(Action):
             state = "Nothing was changed." if self._task.check_mode else "The files are ahead of the cluster."
             return {"failed": True, "msg": f"Cannot finish the change in Kubernetes. {reason} {state} Run it again."}
 
-    def _agrees(self, kubectl: Kubectl, options: Mapping[str, Any], change: str) -> bool:
+    def _agrees(self, kubectl: Kubectl, options: Mapping[str, Any], change: str) -> bool | None:
+        """Return None if no operator can answer."""
         place = kubectl.describe_place()
         Display().display(f"Fluent Bit's objects belong in {place}.")
         if options["apply"] is not None:
             return bool(options["apply"])
-        return self._task.check_mode or ask_to_apply(partial(ask, is_secret=False), change, place)
+        subject = f"The run applies {change} in {place}. With no, it only changes its files."
+        return self._task.check_mode or confirm(run_state.ask_once, subject)
 
     def _deploy(self, options: Mapping[str, Any], secrets: Mapping[str, str]) -> Result:
         kubectl, manifest = _open_kubectl(options["namespace"]), options["manifest"]
         secret = daemon_set.build_secret(kubectl.namespace, secrets) if secrets else None
-        if not self._agrees(kubectl, options, "Fluent Bit's configuration, with a restart of its pods,"):
+        answer = self._agrees(kubectl, options, "Fluent Bit's configuration, with a restart of its pods,")
+        if not answer:
             has_changed = self._write_secret(manifest, secret)
             files = f"{manifest} and {chart.name_file(manifest, 'secret')} (do not commit it)" if secret else manifest
-            Display().warning(
-                f"{_UNVERIFIED} Nothing was applied. Set fluent_bit_manifest_apply=true, or apply {files}."
-            )
-            _show_helm_command(kubectl, manifest, None)
+            _report_unapplied(answer, f"Nothing was applied. Set fluent_bit_manifest_apply=true, or apply {files}.")
+            run_state.report(Note(_UNVERIFIED, _advise_helm(kubectl, manifest, None)))
             return {"changed": has_changed}
         objects = self._read_config_map(manifest)
         if secret:
@@ -114,8 +117,8 @@ class ActionModule(Action):
         values = load_json(Path(chart.name_file(manifest, "values")).read_bytes())
         # With other values, a new pod could lack a variable, or keep its queues outside of the node's volume.
         if not installed or installed.revision != values["podAnnotations"][chart.REVISION]:
-            Display().warning(f"{_UNVERIFIED} The configuration is applied, but no DaemonSet has the current values.")
-            _show_helm_command(kubectl, manifest, installed)
+            text = f"{_UNVERIFIED} The configuration is applied, but no DaemonSet has the current values."
+            run_state.report(Note(text, _advise_helm(kubectl, manifest, installed)))
             return {"changed": has_changed}
         if needs_restart:
             kubectl.run("rollout", "restart", f"daemonset/{installed.name}")
@@ -124,8 +127,11 @@ class ActionModule(Action):
     def _remove(self, options: Mapping[str, Any]) -> bool:
         kubectl = _open_kubectl(options["namespace"])
         has_removed_file = self._write_secret(options["manifest"], None)
-        if not self._agrees(kubectl, options, "the removal of Fluent Bit's configuration"):
-            Display().warning("Only the files were removed. For the objects, set fluent_bit_manifest_apply=true.")
+        answer = self._agrees(kubectl, options, "the removal of Fluent Bit's configuration")
+        if not answer:
+            _report_unapplied(
+                answer, "Only the files were removed. For the objects, set fluent_bit_manifest_apply=true."
+            )
             return has_removed_file
         names = daemon_set.list_removable(kubectl)
         if names and not self._task.check_mode:
@@ -153,7 +159,7 @@ class ActionModule(Action):
             return {"failed": True, "msg": f"Cannot verify log delivery in {place}. {reason}"}
         Display().display(summary)
         Display().display("This covers one new line of each node. Pods have no account of a period.")
-        return {"changed": False}
+        return conclude_without_report()
 
 
 def _open_kubectl(namespace: str) -> Kubectl:
@@ -164,11 +170,14 @@ def _open_kubectl(namespace: str) -> Kubectl:
     return kubectl
 
 
-def _show_helm_command(kubectl: Kubectl, manifest: str, installed: daemon_set.DaemonSet | None) -> None:
+def _report_unapplied(answer: bool | None, text: str) -> None:
+    """After a no, the rest is the operator's work. Without an answer, the job is not done."""
+    run_state.report(OpenPoint(text) if answer is None else Note(text))
+
+
+def _advise_helm(kubectl: Kubectl, manifest: str, installed: daemon_set.DaemonSet | None) -> Fix:
     annotations = installed.resource["metadata"]["annotations"] if installed else {}
     release = annotations.get("meta.helm.sh/release-name", "fluent-bit")
     command = ["helm", "upgrade", "--install", release, "fluent-bit", "--repo=https://fluent.github.io/helm-charts"]
     command += [f"--namespace={kubectl.namespace}", f"--values={chart.name_file(manifest, 'values')}"]
-    Display().display(
-        f"Run this command, also with your own values, and then prove_log_pipeline:\n{shlex.join(command)}"
-    )
+    return Fix("Run this command, also with your own values, and then prove_log_pipeline:", shlex.join(command))

@@ -8,7 +8,7 @@ from __future__ import annotations
 import secrets
 import shutil
 import tempfile
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -26,7 +26,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors i
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.text import (
     escape_line,
     escape_message,
-    join_names,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account import collection
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.account.period import SECOND
@@ -34,7 +33,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import report
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof.result import HostProof
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof.steps import STEPS, Prover, Request
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import confirm
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.terminal import render_brief
 from ansible_collections.custodes.security_dr.plugins.module_utils.settings.parsers import to_bool, to_text
+from ansible_collections.custodes.security_dr.plugins.plugin_utils import run_state
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core import (
     Action,
     evaluate,
@@ -42,8 +45,7 @@ from ansible_collections.custodes.security_dr.plugins.plugin_utils.ansible_core 
     to_plain,
 )
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.log_proof_hosts import TaskHosts
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.prompts import ask
-from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import list_inventories, show
+from ansible_collections.custodes.security_dr.plugins.plugin_utils.reports import conclude, list_inventories, show
 from ansible_collections.custodes.security_dr.plugins.plugin_utils.variables import START, Reader
 
 Json = dict[str, Any]
@@ -129,39 +131,27 @@ class ActionModule(Action):
         limit = str(self._variables.get("ansible_limit") or "")
         return report.Run(list_inventories(self._variables), since, self._task.check_mode, can_refill, limit)
 
-    def _is_first_host(self) -> bool:
-        return bool(self._name == self._variables["ansible_play_hosts"][0])
-
     def _report(self) -> Json:
-        """Show the report once, and fail this host unless a refill may still repair it."""
-        is_refilled = "__log_proof_stage" in self._variables
-        consent = self._reader.get("log_pipeline_refill")
-        is_refused = consent not in (None, "") and not to_bool(consent)
-        can_refill = not (is_refilled or is_refused or self._task.check_mode)
-        if self._is_first_host():
-            # After a refill, the next step is in the backend's answer.
-            show(report.build_report(self._collect_proofs(), self._describe_run(can_refill=can_refill or is_refilled)))
-        proof = HostProof(**to_plain(self._variables[_PROOF])["proof"])
-        if proof.missing and can_refill:
-            return {"needs_refill": True}
-        return _fail_with([*proof.list_failures(), proof.describe_missing()])
-
-    def _ask(self) -> Json:
-        """Return the end of each host's period, if the operator agrees."""
+        """End the job with its report. If the operator wants a refill first, return the ``ends`` of its periods."""
         proofs = self._collect_proofs()
-        totals: dict[str, int] = {}
-        for alias, count in (item for proof in proofs.values() for item in proof.missing.items()):
-            totals[alias] = totals.get(alias, 0) + count
-        lines = " and ".join(f"{count} lines to {alias}" for alias, count in totals.items())
-        if not to_bool(self._reader.get("log_pipeline_refill") or False):
-            answer = ask(escape_line(f"Send {lines}, from {join_names(list(proofs))}? Type yes"), is_secret=False)
-            if (answer or "").strip().lower() not in ("y", "yes"):
-                run = self._describe_run(can_refill=False)
-                command = run.format_proof(log_pipeline_since=run.since, log_pipeline_refill="true")
-                raise LogsError(f"Lines are missing, and none was sent. To send {lines}, run: {command}")
+        final_report = report.build_report(proofs, self._describe_run(can_refill=False))
+        lacking = {host: proof for host, proof in proofs.items() if proof.missing}
+        setting = self._reader.get("log_pipeline_refill")
+        is_set = setting not in (None, "")
+        is_refused = is_set and not to_bool(setting)
+        if not lacking or is_refused or self._task.check_mode:
+            return conclude(final_report)
+        show(replace(report.build_report(proofs, self._describe_run(can_refill=True)), remarks=()))
+        if not is_set and not confirm(run_state.ask_once, escape_line(report.offer_refill(lacking))):
+            run_state.report(Note("No line was sent."))
+            return conclude(final_report, render=render_brief)
         return {
-            "ends": {host: proof.period[1] // SECOND - max(0, proof.clock_offset) for host, proof in proofs.items()}
+            "ends": {host: proof.period[1] // SECOND - max(0, proof.clock_offset) for host, proof in lacking.items()}
         }
+
+    def _conclude(self) -> Json:
+        """After a refill, the next step is in the backend's answer."""
+        return conclude(report.build_report(self._collect_proofs(), self._describe_run(can_refill=True)))
 
     def _show_refills(self) -> Json:
         for sentence in report.describe_refills(self._collect_proofs()):
@@ -209,14 +199,4 @@ class ActionModule(Action):
                 # Not through base/: the directory is private to this run.
                 shutil.rmtree(result["directory"], ignore_errors=True)
         results = {host: {**result, **merged.get(host, {})} for host, result in results.items()}
-        show(report.build_collection_report(str(dest), period, results))
-        unread = [host for host in results if host not in merged]
-        return {
-            "changed": bool(merged),
-            **_fail_with([f"The file lacks {join_names(unread)}."] if unread else []),
-        }
-
-
-def _fail_with(sentences: list[str]) -> Json:
-    message = " ".join(filter(None, sentences))
-    return {"failed": True, "msg": escape_message(message), "error_type": "LogsError"} if message else {}
+        return {**conclude(report.build_collection_report(str(dest), period, results)), "changed": bool(merged)}

@@ -6,18 +6,21 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple, Optional
 
 from ..base.disk.owned_files import Change
 from ..base.errors import LogsError
 from ..base.hiding.redaction import find_inline_secrets, looks_like_token
 from ..base.hiding.secret_values import clean_secret
+from ..report.model import Fix, Note, OpenPoint, Remark
+from ..report.risks import Consent, Risk
 from .config import fluent_bit, listeners, option_types, origin, s3, snippet, variables
 from .config.formats import PARSERS_FILE
 from .config.inputs import UNIT
 from .config.outputs import PRIMARY, SECONDARY
 from .host import ca_files, defaults, disk, dry_run, preflight, rotation, takeover
-from .host.install import UNITS_DIRECTORY, CommandRunner, File, Installation, environment_file, metrics_ready
+from .host.earlier_service import EarlierService
+from .host.install import CommandRunner, File, Installation, environment_file, metrics_ready
 from .pods import chart, kubernetes
 
 _PASSTHROUGH_OPTIONS = (
@@ -30,8 +33,18 @@ _PASSTHROUGH_OPTIONS = (
 )
 
 
-def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool, root: str = "/") -> dict[str, Any]:
-    """Run the fluent_bit_config module's logic and return its result.
+class _Prepared(NamedTuple):
+    """The options for fluent_bit.build_sections(), and what the operator must know about them."""
+
+    options: dict[str, Any]
+    risks: list[Risk]
+    notes: list[Note]
+
+
+def configure(
+    params: Mapping[str, Any], run: CommandRunner, consent: Consent, *, check_mode: bool, root: str = "/"
+) -> dict[str, Any]:
+    """Run the fluent_bit_config module's logic and return its result, in which ``remarks`` has `Remark` objects.
 
     Args:
         params: the module's options.
@@ -39,21 +52,23 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
         check_mode: whether this is check mode.
         root: the directory that is used as "/".
 
-    Raises LogsError.
+    Raises LogsError and RiskError.
     """
     secrets = validate_secrets(params["secrets"])
     if params["state"] == "absent":
         return _uninstall(params, run, check_mode, root)
-    options, warnings = _prepare_options(params, secrets, root)
+    options, option_risks, notes = _prepare_options(params, secrets, root)
     config = _render_config(params, options)
     files = _plan_files(params, options, config, secrets)
     service = takeover.Service(run, root)
     config_path = config[0].path
     has_unit = params["unit"] is not None
-    if has_unit and not defaults.read_installed(params, root):
-        files = [*service.plan_backup(params["config_directory"]), *files]
     # A caller's own unit may start the configuration in a way that cannot be recognized.
     starts_config = has_unit and config_path in params["unit"]
+    is_first_run = has_unit and not defaults.read_installed(params, root)
+    may_replace_service = (starts_config or is_first_run) and not params.get("is_new_service")
+    if may_replace_service and service.has_other_unit():
+        files = [*EarlierService(service, params["config_directory"]).plan_copies(), *files]
 
     def is_ready() -> bool:
         if starts_config:
@@ -72,35 +87,71 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
     runs_other_config = False
     if starts_config:
         service.reject_drop_in(config_path)
-        warnings += service.warn_of_takeover()
         runs_other_config = service.runs_other_config(config_path)
+    remarks: list[Remark] = [*notes]
+    if not validated:
+        remarks.append(_note_unvalidated(params["binary"]))
+    risks = service.list_takeover_risks() if may_replace_service else []
+    changed_paths = _describe(installation, changes)["changed_files"]
+    if (params["manifest"] or config_path) in changed_paths:
+        risks += option_risks
+    else:
+        # The installed configuration already has these options, so this run adds no harm.
+        remarks += [Note(risk.text, risk.fix) for risk in option_risks]
+    consent.require(*risks)
     runs_on_this_host = starts_config and root == "/"
     if check_mode and runs_on_this_host:
         sections = fluent_bit.build_sections(options)
         dry_run.check_ports(sections, service.list_processes())
-        warnings += dry_run.warn_of_unreachable(sections, secrets, options["ca_copies"])
+        remarks += dry_run.iter_unreachable(sections, secrets, options["ca_copies"])
     restart = has_unit and (bool(changes) or runs_other_config or installation.needs_restart())
     if not check_mode and (changes or restart):
         installation.install(changes, reload_unit=runs_other_config)
-    result = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart, "warnings": warnings}
+    result = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart, "remarks": remarks}
     if params["manifest"]:
         result["config_map"] = files[0].content
     return {**_describe(installation, changes), **result}
 
 
+def _note_unvalidated(binary: str) -> Note:
+    advice = "With the role, set fluent_bit_binary to the program, or on a host, set fluent_bit_install to true."
+    return Note(f"{binary} does not exist, so the configuration was not validated.", Fix(advice))
+
+
 def _uninstall(params: Mapping[str, Any], run: CommandRunner, check_mode: bool, root: str) -> dict[str, Any]:
-    is_installed = bool(defaults.read_installed(params, root))
-    if not is_installed and takeover.Service(run, root).has_other_unit():
-        # The service is not that of this pipeline.
-        params = {**params, "unit": None}
-    service = UNIT if params["unit"] is not None else None
+    """The copies of the earlier service go last, so that the next run completes an interrupted removal."""
+    service = takeover.Service(run, root)
+    earlier = EarlierService(service, params["config_directory"])
+    has_unit = params["unit"] is not None
+    owns_service = has_unit and _owns_service(params, service)
+    restores_state = owns_service or (has_unit and earlier.is_recorded())
+
+    def plan(files: Sequence[File], unit: Optional[str] = None) -> Installation:
+        return Installation(files, [], params["binary"], {}, unit, run, lambda: False, root)
+
     files = _plan_files(params, {}, [], {})
-    installation = Installation(files, [], params["binary"], {}, service, run, lambda: False, root)
-    changes = installation.plan_changes()
+    removal = plan([*files, earlier.plan_unit()], UNIT) if owns_service else plan(files)
+    cleanup = plan(earlier.plan_cleanup() if restores_state else [])
+    changes, copies = removal.plan_changes(), cleanup.plan_changes()
+    remark = None
     if changes and not check_mode:
-        installation.uninstall(changes)
-    result = {"changed": bool(changes), "validated": False, "restarted": False, "warnings": []}
-    return {**_describe(installation, changes), **result}
+        removal.uninstall(changes)
+    if restores_state and not check_mode:
+        remark = earlier.restore_state()
+        if not isinstance(remark, OpenPoint):
+            cleanup.uninstall(copies)
+    result = {"changed": bool(changes or copies), "validated": False, "restarted": False}
+    return {**_describe(removal, changes), **result, "remarks": [remark] if remark else []}
+
+
+def _owns_service(params: Mapping[str, Any], service: takeover.Service) -> bool:
+    """Return whether fluent-bit.service is that of this pipeline. The operator may have replaced it since."""
+    if not service.has_other_unit():
+        return True
+    if not defaults.read_installed(params, service.root):
+        return False
+    is_recognizable = takeover.names_our_config(params["unit"])
+    return not is_recognizable or service.starts_our_config()
 
 
 def _describe(installation: Installation, changes: Sequence[Change]) -> dict[str, Any]:
@@ -108,8 +159,8 @@ def _describe(installation: Installation, changes: Sequence[Change]) -> dict[str
     return {"changed_files": [entry["after_header"] for entry in diff], "diff": diff}
 
 
-def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root: str) -> option_types.Converted:
-    """Return the options for fluent_bit.build_sections(), and the warnings about them. Raises LogsError."""
+def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root: str) -> _Prepared:
+    """Check the options, and fit them to the host. Raises LogsError."""
     is_on_host = not params["manifest"]
     is_for_chart = bool(params.get("namespace"))
     host_root = root if is_on_host else None
@@ -117,32 +168,34 @@ def _prepare_options(params: Mapping[str, Any], secrets: Mapping[str, str], root
         params = ca_files.use_copies(params, root)
     elif is_for_chart:
         params = ca_files.use_copies({**params, "config_directory": chart.CONFIG_DIRECTORY}, None)
-    options, type_warnings = _build_options(_fill_in(params, defaults.choose(params, root)))
-    options, disk_warnings = disk.fit_local_copy(options, host_root)
+    options, type_risks = _build_options(_fill_in(params, defaults.choose(params, root)))
+    options, disk_notes = disk.fit_local_copy(options, host_root)
     preflight.validate_options(options, secrets if is_on_host else None, host_root)
-    options, duplicate_warnings = rotation.exclude_rotated(options, host_root)
+    options, rotation_notes = rotation.exclude_rotated(options, host_root)
     installed = defaults.read_installed(params, root) if is_on_host else ""
-    options, position_warnings = rotation.keep_positions(options, installed)
+    options, position_risks = rotation.keep_positions(options, installed)
     own = options["snippet"] or {}
     sections = fluent_bit.build_sections(options)
-    warnings = [
-        *preflight.warnings(options["outputs"]),
-        *disk_warnings,
-        *duplicate_warnings,
-        *position_warnings,
-        *listeners.warnings(options["inputs"]),
-        *s3.warnings(options["s3"]),
-        *type_warnings,
-        *origin.warnings(own),
-        *snippet.warnings(own, sections["inputs"]),
-        *preflight.proxy_warnings(secrets),
+    risks = [
+        *preflight.list_output_risks(options["outputs"]),
+        *position_risks,
+        *type_risks,
+        *origin.list_risks(own),
+        *preflight.list_proxy_risks(secrets),
+    ]
+    notes = [
+        *disk_notes,
+        *rotation_notes,
+        *listeners.list_notes(options["inputs"]),
+        *s3.list_notes(options["s3"]),
+        *snippet.list_notes(own, sections["inputs"]),
     ]
     if is_for_chart:
         chart.check(options, params["namespace"], secrets)
-        warnings += chart.warn_of_unmounted(options)
+        notes += chart.note_unmounted(options)
     elif not is_on_host:
-        warnings += variables.warn_of_unknown(sections, [*secrets, *_build_placeholders(options)])
-    return option_types.Converted(options, warnings)
+        notes += variables.note_unknown(sections, [*secrets, *_build_placeholders(options)])
+    return _Prepared(options, risks, notes)
 
 
 def _build_placeholders(options: Mapping[str, Any]) -> dict[str, str]:
@@ -180,8 +233,8 @@ def _build_options(params: Mapping[str, Any]) -> option_types.Converted:
         "snippet": params.get("snippet"),
         **{n: params[n] for n in _PASSTHROUGH_OPTIONS},
     }
-    warnings = [text for converted in (*inputs, *outputs.values(), s3_copy, local_file) for text in converted.warnings]
-    return option_types.Converted(kubernetes.pod_options(options) if params["manifest"] else options, warnings)
+    risks = [risk for converted in (*inputs, *outputs.values(), s3_copy, local_file) for risk in converted.risks]
+    return option_types.Converted(kubernetes.pod_options(options) if params["manifest"] else options, risks)
 
 
 def _reject_secrets(params: Mapping[str, Any]) -> None:
@@ -238,15 +291,12 @@ def _plan_files(
     if config and (script := rotation.render_script(options)):
         desired_files.append(File(f"{directory}/{rotation.SCRIPT}", script))
     if config and params["unit"] is not None:
-        desired_files.append(File(f"{UNITS_DIRECTORY}/{UNIT}", params["unit"]))
+        desired_files.append(File(takeover.UNIT_FILE, params["unit"]))
     kept_paths = {file.path for file in desired_files}
     managed_paths = [f"{directory}/{name}" for name in ("custodes.yaml", "custodes.conf", PARSERS_FILE)]
     managed_paths += [f"{directory}/{name}" for name in (rotation.SCRIPT, *ca_files.COPY_NAMES.values())]
     if not config:
-        managed_paths += [
-            f"{directory}/custodes.env",
-            *([f"{UNITS_DIRECTORY}/{UNIT}"] if params["unit"] is not None else []),
-        ]
+        managed_paths.append(f"{directory}/custodes.env")
     return [
         *desired_files,
         *(File(path, None, secret=path.endswith(".env")) for path in managed_paths if path not in kept_paths),

@@ -15,8 +15,9 @@ description:
     Then writes the files, restarts Fluent Bit, and waits until both outputs appear in the Fluent Bit metrics.
   - If a step fails, the module restores all files. If Fluent Bit was running before, the module then restarts it. If
     Fluent Bit was not running, the module stops and disables the service.
-  - Warns if the service runs another configuration, and keeps a unit that it replaces as C(fluent-bit.service.orig) in
-    O(config_directory). Fails if a drop-in makes the service run another configuration.
+  - If the service runs another configuration, that is the risk C(replace_fluent_bit). The module keeps the earlier unit
+    and the state of its service in O(config_directory). It fails if a drop-in makes the service run another
+    configuration.
   - If a run is interrupted, the next run completes the remaining steps.
   - C(docs/reference/log-limits.md) describes how each output type handles rejected lines.
 author: the custodes.security_dr authors (@custodes)
@@ -100,13 +101,20 @@ options:
   binary:
     description:
       - Path to the Fluent Bit binary. If the binary does not exist and O(unit) is set, the module fails. In check
-        mode, or if O(unit) is not set, the module only warns that the configuration was not validated.
+        mode, or if O(unit) is not set, a note says that the configuration was not validated.
     type: path
     default: /opt/fluent-bit/bin/fluent-bit
   unit:
     description:
       - Content of the systemd unit C(fluent-bit.service). If not set, the module does not manage the service.
     type: str
+  is_new_service:
+    description:
+      - Whether this run has installed the package on a host without a pipeline. A service that the package has started
+        is then no risk, and a removal does not start it again.
+    type: bool
+    default: false
+    version_added: 2.0.0
   manifest:
     description:
       - Path to a Kubernetes manifest. The module writes the configuration as a ConfigMap into this file, and changes
@@ -121,6 +129,7 @@ options:
   state:
     description:
       - V(absent) removes the files, and stops Fluent Bit if O(unit) is set. The queues and the local file are kept.
+        A host that had its own service gets it back.
     type: str
     choices: [present, absent]
     default: present
@@ -198,6 +207,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "config_directory": {"type": "path", "default": "/etc/fluent-bit", **deprecated_aliases("folder")},
     "binary": {"type": "path", "default": "/opt/fluent-bit/bin/fluent-bit"},
     "unit": {"type": "str"},
+    "is_new_service": {"type": "bool", "default": False},
     "manifest": {"type": "path"},
     "namespace": {"type": "str"},
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
@@ -227,14 +237,8 @@ def main() -> None:
         return code, out + err
 
     def action() -> dict[str, Any]:
-        result = pipeline.configure(module.params, run, check_mode=module.check_mode, root=ROOT)
-        if not result["validated"] and module.params["state"] == "present":
-            module.warn(
-                f"{module.params['binary']} does not exist, so the configuration was not validated. With the "
-                "role, set fluent_bit_binary to the program, or on a host, set fluent_bit_install to true."
-            )
-        for warning in result.pop("warnings"):
-            module.warn(warning)
+        result = pipeline.configure(module.params, run, module.consent, check_mode=module.check_mode, root=ROOT)
+        module.report(*result.pop("remarks"))
         return result
 
     module.run(action)

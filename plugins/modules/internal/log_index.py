@@ -154,8 +154,7 @@ def main() -> None:
         backends.validate_backend(server)
         wanted = index.Wanted(*(options[name] for name in ("index", "data_stream", "retention", "fields", "priority")))
         result = index.ensure(partial(backends.call_api, server), wanted, module.check_mode, time.sleep)
-        for warning in result.pop("warnings"):
-            module.warn(warning)
+        module.report(*result.pop("remarks"))
         return result
 
     module.run(action)

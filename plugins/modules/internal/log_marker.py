@@ -125,6 +125,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.installed import find_installed
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host.takeover import Service
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
 
 SPEC: dict[str, dict[str, Any]] = {
     "file": {"type": "path"},
@@ -157,9 +158,8 @@ def _log(module: SecurityDrModule, service: Service, file: markers.File | None) 
         if not module.check_mode:
             raise LogsError(marker_destination.NO_DESTINATION)
         # A deployment in check mode has not replaced the inputs yet.
-        module.warn(
-            f"With the inputs that are installed now, a real run would fail. {marker_destination.NO_DESTINATION}"
-        )
+        text = f"With the inputs that are installed now, a real run would fail. {marker_destination.NO_DESTINATION}"
+        module.report(Note(text))
         return {**result, "destination": ""}
     result["destination"] = destination.describe()
     if module.check_mode:

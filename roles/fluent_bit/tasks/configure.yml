@@ -45,6 +45,7 @@
     config_directory: "{{ fluent_bit_config_directory }}"
     binary: "{{ fluent_bit_binary }}"
     unit: "{{ lookup('ansible.builtin.template', 'fluent-bit.service') }}"
+    is_new_service: "{{ fluent_bit_state == 'present' and not __fluent_bit_service.exists }}"
     state: "{{ fluent_bit_state }}"
   register: __fluent_bit_configured
 

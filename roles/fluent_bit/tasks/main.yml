@@ -3,13 +3,16 @@
 # use run_once. If a `when` condition on the role skipped the first host, Ansible would skip imported tasks for all hosts.
 
 # Ansible does not keep the order of these files if the hosts need different ones.
-- name: Prepare the package, the indices and the timer
+- name: Check the service, and prepare the package, the indices and the timer
   ansible.builtin.include_tasks: "{{ __fluent_bit_preparation }}"
   loop: "{{ __fluent_bit_preparations | selectattr('is_needed') | map(attribute='file') | list }}"
   loop_control:
     loop_var: __fluent_bit_preparation
   vars:
     __fluent_bit_preparations:
+      # Its risk must come before every change, also before the package.
+      - file: find_service.yml
+        is_needed: "{{ __fluent_bit_on_hosts and fluent_bit_state == 'present' }}"
       - file: install.yml
         is_needed: "{{ __fluent_bit_on_hosts and fluent_bit_install | bool and fluent_bit_state == 'present' }}"
       # The first line would create an index with the default mapping.
@@ -22,3 +25,7 @@
   ansible.builtin.include_tasks: "{{ __fluent_bit_host_tasks if __fluent_bit_on_hosts else 'manifest.yml' }}"
   vars:
     __fluent_bit_host_tasks: "{{ 'check.yml' if ansible_check_mode else 'configure.yml' }}"
+
+- name: Fail if a part of the pipeline is not done
+  custodes.security_dr._report:
+    end: role

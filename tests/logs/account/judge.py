@@ -126,7 +126,7 @@ def read_index(server, host):
 
 def parse_accounts(output):
     """Return the end of the period and the accounts, by host and backend, of the first report in an output."""
-    report = output.partition("PLAY [Refill")[0]
+    report = output.partition("TASK [Refill")[0]
     accounts = {}
     for host, backend, *numbers in _COUNTS.findall(report):
         accounts[host, backend] = Account(*map(int, numbers), gaps=[])

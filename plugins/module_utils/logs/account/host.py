@@ -20,7 +20,9 @@ from ...base.disk.files import explain
 from ...base.disk.paths import open_private_directory
 from ...base.disk.run_lock import locked
 from ...base.errors import CustodesError, LogsError
+from ..config.outputs import LOCAL
 from ..dead_letters.replay import Sender
+from ..host import archives
 from ..host.installed import Installed
 from . import local_copy
 from .backlog import Backlog
@@ -62,7 +64,7 @@ class HostAccount:
             counts = ledger.count_by_interval(self._period)
         unparsed = [f"{self._unparsed} lines of the local copy are not JSON."] if self._unparsed else []
         return {
-            **self._copy.describe(),
+            **self._describe_copy(),
             "counts": sorted(counts.items()),
             "damaged": [*self._copy.damaged, *unparsed, *(f"{path} is damaged." for path in sorted(backlog.damaged))],
             "senders": senders.describe(),
@@ -88,7 +90,11 @@ class HostAccount:
                 archive.writelines(map(local_copy.format_line, lines))
         except OSError as error:
             raise LogsError(f"Cannot write the lines to a temporary file: {explain(error)}.") from error
-        return self._copy.describe()
+        return self._describe_copy()
+
+    def _describe_copy(self) -> Json:
+        is_full = archives.is_full(self._installed.outputs[LOCAL], self._installed.root)
+        return {**self._copy.describe(), "is_full": is_full}
 
     def _compare(self, alias: str, search: Json, directory: Directory, ledger: Ledger) -> Json:
         with open(search["keys"], "rb") as file:

@@ -40,6 +40,11 @@ _INDEX_OPTIONS = (
 )
 
 
+def describe_declined(alias: str) -> str:
+    """Return the reason for an output that has no search by the operator's decision."""
+    return f"log_pipeline_search.{alias} is false"
+
+
 class _OnlyAcceptsError(LogsError):
     """A backend has no search."""
 
@@ -105,7 +110,7 @@ class Access:
         _check_names("log_pipeline_search", overrides, ALIASES)
         variable = f"log_pipeline_search.{alias}"
         if overrides.get(alias) is False:
-            raise _OnlyAcceptsError(f"{variable} is false", "Set it to the options of a search.")
+            raise _OnlyAcceptsError(describe_declined(alias), "Set it to the options of a search.")
         given = overrides.get(alias) or {}
         _check_names(variable, given, BACKEND_SPEC)
         output = self._read_output(alias)

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, Optional
 
 from ...base.errors import LogsError
 from ...base.untrusted import DataError
+from ...report.model import Fix, Note, OpenPoint, Remark
 from . import retention
 from .retention import OWNER, Api
 
@@ -79,10 +80,10 @@ def ensure(api: Api, wanted: Wanted, check_mode: bool, sleep: Callable[[float], 
     """Make the server match the options, and return the module's result. Raises LogsError."""
     _validate(wanted)
     done: list[str] = []
-    warnings: list[str] = []
+    remarks: list[Remark] = []
     try:
         product = _identify_product(api("GET", "/"))
-        steps = _plan(api, wanted, product, warnings)
+        steps = _plan(api, wanted, product, remarks)
         if not check_mode:
             for description, method, path, body in steps:
                 api(method, path, body)
@@ -94,7 +95,7 @@ def ensure(api: Api, wanted: Wanted, check_mode: bool, sleep: Callable[[float], 
         outcome = f"Completed steps: {', '.join(done)}." if done else "Nothing was changed."
         raise LogsError(f"Cannot set up the index {wanted.name}. {reason} {outcome}") from error
     changes = [step[0] for step in steps]
-    return {"changed": bool(steps), "changes": changes, "product": product, "warnings": warnings}
+    return {"changed": bool(steps), "changes": changes, "product": product, "remarks": remarks}
 
 
 def _identify_product(about: Mapping[str, Any]) -> str:
@@ -119,21 +120,22 @@ def _validate(wanted: Wanted) -> None:
         )
 
 
-def _plan(api: Api, wanted: Wanted, product: str, warnings: list[str]) -> list[Step]:
+def _plan(api: Api, wanted: Wanted, product: str, remarks: list[Remark]) -> list[Step]:
     name, template = wanted.template_name, build_template(wanted, product)
     templates = {item["name"]: item["index_template"] for item in api("GET", "/_index_template")["index_templates"]}
     previous = templates.pop(name, None)
     if previous is not None and not _is_ours(previous):
         raise LogsError(f"The index template {name} exists, and this collection did not create it. Use another index.")
     _check_competitors(wanted, templates)
-    index_steps = _plan_index(api, wanted, template, warnings)
+    index_steps = _plan_index(api, wanted, template, remarks)
     had_policy = previous is not None and previous["_meta"].get("retention", "none") != "none"
     steps = retention.plan(api, product, wanted.name, name, wanted.retention, had_policy)
     if previous is None or not _is_same(previous, template):
         # The server validates the template without storing it.
         overlapping = api("POST", f"/_index_template/_simulate/{name}", template).get("overlapping") or []
         if others := sorted(item["name"] for item in overlapping if item["name"] != name):
-            warnings.append(f"The settings of these templates will not apply to {wanted.name}: {', '.join(others)}.")
+            text = f"The settings of these templates will not apply to {wanted.name}: {', '.join(others)}."
+            remarks.append(Note(text))
         steps.append((f"write the index template {name}", "PUT", f"/_index_template/{name}", template))
     return steps + index_steps
 
@@ -169,7 +171,7 @@ def _read_index(api: Api, name: str) -> tuple[Optional[dict[str, Any]], dict[str
     return stream, {key: index["mappings"] for key, index in indices.items()}
 
 
-def _plan_index(api: Api, wanted: Wanted, template: Mapping[str, Any], warnings: list[str]) -> list[Step]:
+def _plan_index(api: Api, wanted: Wanted, template: Mapping[str, Any], remarks: list[Remark]) -> list[Step]:
     name, mapping = wanted.name, template["template"]["mappings"]
     stream, existing = _read_index(api, name)
     if not existing:
@@ -183,14 +185,14 @@ def _plan_index(api: Api, wanted: Wanted, template: Mapping[str, Any], warnings:
             raise LogsError(f"The data stream {name} belongs to the index template {stream['template']}. {move}")
         if all(_has_mapping(actual, mapping) for actual in existing.values()):
             return []
-        warnings.append(f"The existing backing indices of {name} keep their mapping. {retention.OLD_INDICES}")
+        remarks.append(Note(f"The existing backing indices of {name} keep their mapping. {retention.OLD_INDICES}"))
         return [(f"roll over the data stream {name}", "POST", f"/{name}/_rollover", None)]
     for index, actual in existing.items():
         if conflicts := _list_conflicts(actual, mapping):
             raise LogsError(f"The index {index} rejects some lines, because it maps {', '.join(conflicts)}. {move}")
         if not _has_mapping(actual, mapping):
-            risk = "" if _is_ours(actual) else ", so a new field can make it reject lines"
-            warnings.append(f"The template does not apply to the existing index {index}{risk}. {move}")
+            harm = "" if _is_ours(actual) else ", so a new field can make it reject lines"
+            remarks.append(OpenPoint(f"The template does not apply to the existing index {index}{harm}.", Fix(move)))
     return []
 
 

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from typing import Any, Optional
 
 from ...base.errors import LogsError
+from ...report.risks import Risk
 
 _ALTERNATIVES = re.compile(r"(?<![$\\])\{([^{}]*,[^{}]*)\}")
 _NEXT_PATTERN = re.compile(r",(?![^{}]*\})|\n|\s+(?=/)")
@@ -72,8 +73,8 @@ def complete_exclusions(exclude: Optional[str], path: Optional[str]) -> Optional
     return exclude if completed == split(exclude) else ",".join(completed)
 
 
-def warnings(owner: str, path: Optional[str], exclude: Optional[str]) -> list[str]:
-    """Return a warning for each pattern that matches fewer files than it seems to."""
+def list_risks(owner: str, path: Optional[str], exclude: Optional[str]) -> list[Risk]:
+    """Return a risk for each pattern that matches fewer files than it seems to."""
     messages = [
         f"{owner} excludes {pattern!r:.200} as one name with a space. To exclude several names, write a list."
         for pattern in split(exclude)
@@ -87,4 +88,4 @@ def warnings(owner: str, path: Optional[str], exclude: Optional[str]) -> list[st
             messages.append(f"{start}, which matches no file. Add a pattern for the files, such as *.log.")
         elif not pattern.startswith(("/", "$", "~")):
             messages.append(f"{start}, which Fluent Bit looks for in its working directory. Use an absolute path.")
-    return messages
+    return [Risk("misread_pattern", message) for message in messages]

@@ -21,6 +21,7 @@ from typing import Any, Optional
 from ...base.disk.input_files import open_input
 from ...base.errors import LogsError
 from ...net.tls import create_tls_context
+from ...report.model import Note
 from .formats import Section
 from .lua import build_lua_filter
 
@@ -181,11 +182,14 @@ def _build_tls(number: int, spec: Mapping[str, Any], listen: str) -> Section:
     return {**section, "tls.verify": "on", "tls.verify_client_cert": "on", "tls.ca_file": spec["client_ca_file"]}
 
 
-def warnings(specs: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Return a warning for each OTLP input that accepts every sender."""
+def list_notes(specs: Iterable[Mapping[str, Any]]) -> list[Note]:
+    """Return a note for each OTLP input that accepts every sender."""
     return [
-        f"Input {number} accepts OTLP without a client certificate. Anyone who can reach its port, including a local "
-        "user, can crash Fluent Bit with one request, which stops every input. Set client_ca_file to limit the senders."
+        Note(
+            f"Input {number} accepts OTLP without a client certificate. Anyone who can reach its port, including a "
+            "local user, can crash Fluent Bit with one request, which stops every input. Set client_ca_file to limit "
+            "the senders."
+        )
         for number, spec in enumerate(specs)
         if spec.get("type") == "opentelemetry" and not spec.get("client_ca_file")
     ]

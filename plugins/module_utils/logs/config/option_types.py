@@ -14,19 +14,23 @@ from typing import Any, NamedTuple
 
 from ...base.errors import LogsError
 from ...base.playbooks.module_options import list_unknown
+from ...report.risks import Risk
 from . import file_patterns, inputs, listeners, outputs, s3
 
 VARIABLE_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+
+IGNORED_OPTION = "ignored_log_option"
+"""The name of the risk that an option of the pipeline has no effect."""
 
 Convert = Callable[[str, Any], Any]
 """Takes the option's name for a message, and its value. Returns the value in its type, or raises LogsError."""
 
 
 class Converted(NamedTuple):
-    """The options in their types, and the warnings about them."""
+    """The options in their types, and the risks of those that do not work as written."""
 
     options: dict[str, Any]
-    warnings: list[str]
+    risks: list[Risk]
 
 
 def _boolean(label: str, value: Any) -> bool:
@@ -129,11 +133,11 @@ def convert_input(number: int, spec: Mapping[str, Any]) -> Converted:
         raise LogsError(f"{owner} sets content, which only the files type supports.")
     options = _convert(owner, spec, INPUT_TYPES[kind])
     foreign = _list_foreign(spec, {"type", *INPUT_TYPES[kind]})
-    warnings = [_no_effect(owner, name, f"the type {kind} does not have this option") for name in foreign]
+    risks = [_no_effect(owner, name, f"the type {kind} does not have this option") for name in foreign]
     if kind in inputs.TAILED:
-        warnings += file_patterns.warnings(owner, options.get("path"), options.get("exclude"))
+        risks += file_patterns.list_risks(owner, options.get("path"), options.get("exclude"))
         options["exclude"] = file_patterns.complete_exclusions(options.get("exclude"), options.get("path"))
-    return Converted(options, warnings)
+    return Converted(options, risks)
 
 
 def convert_backend(alias: str, spec: Mapping[str, Any]) -> Converted:
@@ -203,5 +207,5 @@ def _list_foreign(spec: Mapping[str, Any], own: Collection[str]) -> list[str]:
     return [name for name, value in spec.items() if name not in own and value not in (None, "", [], {})]
 
 
-def _no_effect(owner: str, name: str, reason: str) -> str:
-    return f"{owner} sets {name}, which has no effect: {reason}."
+def _no_effect(owner: str, name: str, reason: str) -> Risk:
+    return Risk(IGNORED_OPTION, f"{owner} sets {name}, which has no effect: {reason}.")

@@ -13,6 +13,7 @@ import re
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
+from ...report.risks import Risk
 from . import snippet
 from .formats import Section
 from .inputs import TAILED
@@ -63,8 +64,8 @@ def _creates(option: str, text: str, field: str) -> bool:
     return option == "code" and re.search(rf"\b{field}\W*=[^=]", text) is not None
 
 
-def warnings(own: Mapping[str, Any]) -> list[str]:
-    """Return a warning for each parser filter that replaces all fields of a record with the keys of its line."""
+def list_risks(own: Mapping[str, Any]) -> list[Risk]:
+    """Return a risk for each parser filter that replaces all fields of a record with the keys of its line."""
     formats = {parser["name"]: parser.get("format") for parser in snippet.build_sections(own, "parsers")}
     messages = []
     for section in snippet.build_sections(own, "filters"):
@@ -77,4 +78,4 @@ def warnings(own: Mapping[str, Any]) -> list[str]:
                 f"The filter {section['alias']} drops the fields that name the origin of a line, such as file, pod and "
                 "SYSTEMD_UNIT. A line can then set them itself. Set reserve_data to true."
             )
-    return messages
+    return [Risk("forged_origin", message) for message in messages]

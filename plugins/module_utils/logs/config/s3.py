@@ -19,6 +19,7 @@ from typing import Any
 
 from ...base.durations import parse_duration
 from ...base.errors import LogsError
+from ...report.model import Note
 from .formats import Section
 from .inputs import get_storage_path
 
@@ -65,8 +66,8 @@ def build_outputs(options: Mapping[str, Any]) -> list[Section]:
     return [section]
 
 
-def warnings(spec: Mapping[str, Any]) -> list[str]:
-    """Return a warning if any public certificate would be accepted for the endpoint."""
+def list_notes(spec: Mapping[str, Any]) -> list[Note]:
+    """Return a note if any public certificate would be accepted for the endpoint."""
     if not spec or spec.get("ca_file") or str(spec.get("endpoint")).startswith("http:"):
         return []
     message = (
@@ -74,4 +75,4 @@ def warnings(spec: Mapping[str, Any]) -> list[str]:
         "path with any trusted certificate can read the uploads. Set ca_file to a CA that issues certificates only "
         "to you, or use a private network path to the bucket."
     )
-    return [message]
+    return [Note(message)]

@@ -12,6 +12,7 @@ from typing import Any
 
 from ...base.errors import LogsError
 from ...base.hiding.redaction import find_inline_secrets, looks_like_token
+from ...report.model import Note
 from .formats import Section
 from .lua import build_lua_filter, quote
 from .queues import CONNECTIONS, get_retry_limit, parse_size
@@ -189,14 +190,16 @@ def find_problems(sections: Mapping[str, Sequence[Section]]) -> Iterator[str]:
             yield f"The filter {section['alias']} uses the unknown parser {name}. Add it to the snippet's parsers."
 
 
-def warnings(snippet: Mapping[str, Any], inputs: Sequence[Section]) -> list[str]:
-    """Return a warning for each filter or output that matches the tag of none of these inputs."""
+def list_notes(snippet: Mapping[str, Any], inputs: Sequence[Section]) -> list[Note]:
+    """Return a note for each filter or output that matches no tag here. Other hosts may have such an input."""
     # The OTLP input has no tag option.
     tags = [section.get("tag", "v1_logs") for section in inputs if section["name"] != "dummy"]
     known = [*tags, "v1_metrics", "v1_traces"] if "v1_logs" in tags else tags
     return [
-        f"{section['alias']} in the snippet has no effect: its match option fits no tag. The tags are: "
-        f"{', '.join(sorted(set(tags)))}."
+        Note(
+            f"{section['alias']} in the snippet has no effect: its match option fits no tag. The tags are: "
+            f"{', '.join(sorted(set(tags)))}."
+        )
         for kind in ("filters", "outputs")
         for section in _build_own_sections(snippet, kind)
         if "match" in section and not any(fnmatchcase(tag, str(section["match"])) for tag in known)

@@ -13,6 +13,8 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Optional
 
+from ...report.model import Note
+
 BUILTIN_VARIABLES = ("HOSTNAME",)
 """Variables that Fluent Bit sets itself."""
 
@@ -42,12 +44,12 @@ def find_problems(sections: Mapping[str, Any], environment: Optional[Mapping[str
     return list(dict.fromkeys(problems))
 
 
-def warn_of_unknown(sections: Mapping[str, Any], provided: Collection[str]) -> Iterator[str]:
-    """Yield a warning for each other variable in a manifest. It is no error, because the pods may set the variable."""
+def note_unknown(sections: Mapping[str, Any], provided: Collection[str]) -> Iterator[Note]:
+    """Yield a note for each other variable in a manifest. It is no error, because the pods may set the variable."""
     for _kind, alias, option, text in _list_values(sections):
         for name in VARIABLE.findall(text):
             if name not in provided and name not in BUILTIN_VARIABLES:
-                yield (
+                yield Note(
                     f"The {alias} section's {option} contains ${{{name}}}. Fluent Bit replaces that part with a "
                     "variable of the pod, or with nothing, and has no way to escape it. Check that the pods set "
                     f"{name}, or choose a value without ${{."
@@ -72,7 +74,7 @@ def _list_values(sections: Mapping[str, Any]) -> Iterator[tuple[str, str, str, s
 def _check_secret(name: str, value: str, alias: str, separators: str) -> Iterator[str]:
     if not value:
         yield (
-            f"The {alias} section uses the variable {name}, which is not set. Fluent Bit would only warn, and send "
+            f"The {alias} section uses the variable {name}, which is not set. Fluent Bit would only log that, and send "
             "an empty value. Add the variable to the secrets option."
         )
     elif not value.isprintable() or value != value.strip():

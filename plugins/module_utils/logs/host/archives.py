@@ -10,7 +10,7 @@ import re
 from contextlib import suppress
 from typing import NamedTuple
 
-from ...base.disk.directories import Directory
+from ...base.disk.directories import Directory, open_path
 from ...base.disk.files import explain
 from ...base.disk.paths import open_private_directory
 from ...base.errors import LogsError
@@ -46,6 +46,20 @@ def prune(output: Section) -> None:
             f"Cannot limit the local copy in {output['path']}: {explain(error)}. It can fill the disk. Fix the cause, "
             "and run this command again."
         ) from error
+
+
+def is_full(output: Section, root: str) -> bool:
+    """Return whether the archives are so close to a limit that earlier ones may have been deleted."""
+    try:
+        with open_path(f"{root}{output['path']}") as directory:
+            archives = _list_archives(directory, str(output["file"]))
+    except OSError:
+        return True
+    if len(archives) >= int(output["rotate_max_files"]):
+        return True
+    # The timer stops as soon as the archives fit, which leaves less room than one archive takes.
+    room = local_file.get_archive_limit(output) - sum(archive.size for archive in archives)
+    return local_file.is_limited_by_timer(output) and room < int(output["rotate_max_size"])
 
 
 def _list_archives(directory: Directory, file: str) -> list[_Archive]:

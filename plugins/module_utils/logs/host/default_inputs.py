@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Any, NamedTuple
 
+from ...report.model import Note
 from ..config.formats import Section, parse_sections
 from ..config.inputs import DETECTION_ALERTS, INPUT, VAULT_AUDIT, get_content
 from .read_files import is_read
@@ -73,11 +74,11 @@ class AuditLog(NamedTuple):
 
 
 class Choice(NamedTuple):
-    """The default of fluent_bit_inputs, a line for each derived input, and the warnings."""
+    """The default of fluent_bit_inputs, a line for each derived input, and the notes."""
 
     inputs: list[dict[str, str]]
     derived: list[str]
-    warnings: list[str]
+    notes: list[Note]
 
 
 def describe_installed(config: str) -> dict[str, Any]:
@@ -115,7 +116,7 @@ def choose(variables: Mapping[str, Any], host: Observation, cluster: Sequence[Ob
     """Return the inputs of a host without fluent_bit_inputs. `cluster` is empty unless the host is a Vault node."""
     if host.has_only_journal:
         cause = "This pipeline was installed with only the journal, and an upgrade does not change its inputs."
-        return Choice([_JOURNAL], [], _warn_of_unread(cause, variables, [], cluster))
+        return Choice([_JOURNAL], [], _note_unread(cause, variables, [], cluster))
     directory = variables.get("host_detection_log_directory") or DETECTION_DIRECTORY
     alerts = posixpath.join(str(directory), "alerts.log")
     inputs = [_JOURNAL, {"type": "files", "path": alerts, "content": DETECTION_ALERTS}]
@@ -128,23 +129,24 @@ def choose(variables: Mapping[str, Any], host: Observation, cluster: Sequence[Ob
 
 
 def check_given(variables: Mapping[str, Any], host: Observation, cluster: Sequence[Observation]) -> Choice:
-    """Return the warning for a host whose fluent_bit_inputs lacks the audit log. See `choose` for `cluster`."""
+    """Return the note for a host whose fluent_bit_inputs lacks the audit log. See `choose` for `cluster`."""
     cause = "No input in fluent_bit_inputs reads it."
-    return Choice([_JOURNAL], [], _warn_of_unread(cause, variables, host.tails, cluster))
+    return Choice([_JOURNAL], [], _note_unread(cause, variables, host.tails, cluster))
 
 
-def _warn_of_unread(
+def _note_unread(
     cause: str, variables: Mapping[str, Any], tails: Sequence[Section], cluster: Sequence[Observation]
-) -> list[str]:
-    """The text names no host, so that Ansible prints it once for all nodes."""
+) -> list[Note]:
     if not cluster:
         return []
     audit_log = find_audit_log(variables, cluster)
     if audit_log.origin is Origin.USUAL:
         return []
     return [
-        f"Fluent Bit does not ship Vault's audit log {path}. {cause} On the Vault nodes, list "
-        f"{{type: files, path: {path}, content: {VAULT_AUDIT}}} with the other inputs in fluent_bit_inputs."
+        Note(
+            f"Fluent Bit does not ship Vault's audit log {path}. {cause} On the Vault nodes, list "
+            f"{{type: files, path: {path}, content: {VAULT_AUDIT}}} with the other inputs in fluent_bit_inputs."
+        )
         for path in audit_log.paths
         if not is_read(path, tails)
     ]

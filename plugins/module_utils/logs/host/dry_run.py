@@ -16,6 +16,7 @@ from typing import Any
 from ...base.errors import LogsError
 from ...net import http_api, transport
 from ...net.tls import create_tls_context
+from ...report.model import OpenPoint
 from ..config.listeners import PORTS
 from ..config.outputs import PRIMARY, SECONDARY, format_origin
 
@@ -56,10 +57,10 @@ def _list_ports(processes: Sequence[str]) -> Iterator[int]:
                     yield int(address.rpartition(":")[2], 16)
 
 
-def warn_of_unreachable(
+def iter_unreachable(
     sections: Mapping[str, Any], environment: Mapping[str, str], ca_copies: Mapping[str, str]
-) -> Iterator[str]:
-    """Yield a warning for each backend that gives this host no HTTP response. No line or credential is sent."""
+) -> Iterator[OpenPoint]:
+    """Yield an open point for each backend that gives this host no HTTP response. It sends no line or credential."""
     if "HTTP_PROXY" in map(str.upper, environment):
         return
     for output in sections["outputs"]:
@@ -75,7 +76,7 @@ def warn_of_unreachable(
         try:
             http_api.request("GET", url, _TIMEOUT, _MAX_RESPONSE, context=context)
         except transport.HttpError as error:
-            yield (
+            yield OpenPoint(
                 f"Cannot reach the {output['alias']} output at {url} from this host: {error.reason}. The verification "
                 "of the delivery would fail. Check the backend, and the output's host, port, tls and ca_file."
             )

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from ...base.disk.files import explain
 from ...base.disk.paths import open_for_reading
+from ...report.model import Note
 
 CONFIG = "/etc/logrotate.conf"
 DIRECTORY = "/etc/logrotate.d"
@@ -80,7 +81,7 @@ class Rule(NamedTuple):
 
 
 class Configuration:
-    """The rules in logrotate's configuration, and a warning for each file that was skipped.
+    """The rules in logrotate's configuration, and a note for each file that was skipped.
 
     Args:
         root: the directory that is used as "/". The paths in the rules start with it.
@@ -89,7 +90,7 @@ class Configuration:
 
     def __init__(self, root: str, ignored: str = "") -> None:
         self.rules: list[Rule] = []
-        self.warnings: list[str] = []
+        self.notes: list[Note] = []
         self._root = root.rstrip("/")
         self._ignored = ignored
         self._defaults: dict[str, str] = {}
@@ -116,10 +117,11 @@ class Configuration:
                     self._include(f"{path}/{name}", depth)
         except (OSError, ValueError) as error:
             reason = explain(error) if isinstance(error, OSError) else str(error)
-            self.warnings.append(
+            text = (
                 f"Cannot use the logrotate configuration {path!r:.200}: {reason}. If an input matches files that it "
                 "rotates, Fluent Bit ships their lines twice. Correct the file, or set the input's exclude option."
             )
+            self.notes.append(Note(text))
 
     def _read(self, path: str, depth: int) -> str:
         if path in self._seen or len(self._seen) >= MAX_FILES or depth > MAX_DEPTH:

@@ -16,7 +16,10 @@ from urllib.parse import urlsplit
 
 from ...base.errors import LogsError
 from ...net.tls import create_tls_context
+from ...report.model import Fix
+from ...report.risks import Risk
 from ..config import fluent_bit, listeners, queues, snippet, variables
+from ..config.option_types import IGNORED_OPTION
 from ..config.outputs import PRIMARY, SECONDARY, apply_preset, uses_api_key
 from . import disk
 
@@ -69,29 +72,38 @@ def problems(
     return errors
 
 
-def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Return warnings about accepted options that can lose lines. See fluent_bit.build_sections() for `outputs`."""
+def list_output_risks(outputs: Mapping[str, Mapping[str, Any]]) -> list[Risk]:
+    """Return the risks of outputs that can lose lines. See fluent_bit.build_sections() for `outputs`."""
     return [
-        f"The {alias} output has the type es and an API key. Fluent Bit then silently drops lines that the server "
-        "rejects because of a field type conflict or overload. Set user, and use a password instead of the API key."
+        Risk(
+            "es_api_key",
+            f"The {alias} output has the type es and an API key. Fluent Bit then silently drops lines that the server "
+            "rejects because of a field type conflict or overload.",
+            Fix("Set user, and use a password instead of the API key."),
+        )
         for alias, output in outputs.items()
         if uses_api_key(output)
     ]
 
 
-def proxy_warnings(environment: Mapping[str, str]) -> list[str]:
-    """Return warnings about proxy variables that Fluent Bit 5.1.1 reads differently from other programs."""
+def list_proxy_risks(environment: Mapping[str, str]) -> list[Risk]:
+    """Return the risks of proxy variables that Fluent Bit 5.1.1 reads differently from other programs."""
     by_name = {name.upper(): value for name, value in environment.items()}
     if not by_name.get("HTTP_PROXY"):
         return [
-            f"The variable {name} has no effect: Fluent Bit reads only HTTP_PROXY, also for TLS. Use that name."
+            Risk(
+                IGNORED_OPTION,
+                f"The variable {name} has no effect: Fluent Bit reads only HTTP_PROXY, also for TLS.",
+                Fix("Use that name."),
+            )
             for name in ("HTTPS_PROXY", "ALL_PROXY")
             if by_name.get(name)
         ]
     direct_hosts = by_name.get("NO_PROXY", "")
     has_pattern = re.search(r"(^|,) *\.|[*/]", direct_hosts) is not None and direct_hosts != "*"
     if has_pattern:
-        return ["A domain, wildcard or network in NO_PROXY has no effect. List each host as its output names it."]
+        text = "A domain, wildcard or network in NO_PROXY has no effect."
+        return [Risk(IGNORED_OPTION, text, Fix("List each host as its output names it."))]
     return []
 
 

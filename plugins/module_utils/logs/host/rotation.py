@@ -5,7 +5,7 @@
 
 Fluent Bit 5.1.1 forgets its position in a file `rotate_wait` seconds after the file was renamed. If a path matches the
 new name, or a copy, Fluent Bit ships the file again. The `files` inputs therefore exclude the names that logrotate
-produces. A wrong exclusion loses lines, whereas a missing one only duplicates them, so every doubt leads to a warning.
+produces. A wrong exclusion loses lines, whereas a missing one only duplicates them, so every doubt leads to a note.
 For the files that other programs rename, see positions.py.
 
 Fluent Bit expands `path` with glob(3), where * stops at a slash. It matches `exclude_path` with fnmatch(3), where *
@@ -27,6 +27,8 @@ from typing import Any, NamedTuple, Optional
 
 from ...base.disk import service_paths
 from ...base.errors import FileError
+from ...report.model import Note
+from ...report.risks import Risk
 from ..config import file_patterns, inputs
 from . import logrotate, positions
 
@@ -119,8 +121,8 @@ class _Path(NamedTuple):
         return _matches_glob(real, self.real) and not is_excluded
 
 
-def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[dict[str, Any], list[str]]:
-    """Return the options with `rotated`, a list of patterns, in each `files` input, and warnings about duplicates.
+def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[dict[str, Any], list[Note]]:
+    """Return the options with `rotated`, a list of patterns, in each `files` input, and notes about duplicates.
 
     Args:
         options: as for fluent_bit.build_sections().
@@ -131,16 +133,18 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
         number: _resolve_paths(spec, root) for number, spec in enumerate(specs) if spec.get("type") in inputs.TAILED
     }
     paths_of_files = {number: found for number, found in paths.items() if specs[number]["type"] == "files"}
-    warnings: list[str] = []
+    notes: list[Note] = []
     if root is not None and paths_of_files:
         config = logrotate.Configuration(root)
-        warnings += config.warnings
+        notes += config.notes
         all_paths = [path for found in paths_of_files.values() for path in found]
-        names_by_rule = [(rule, _list_rotated(rule, all_paths, warnings)) for rule in config.rules]
+        names_by_rule = [(rule, _list_rotated(rule, all_paths, notes)) for rule in config.rules]
         rotated = {name for _rule, found in names_by_rule for name in found}
-        warnings += [
-            f"logrotate rotates {rule.pattern!r:.200} with copytruncate. Lines that Fluent Bit has not read before the "
-            "truncation are lost. If the program can reopen its log file, use create instead."
+        notes += [
+            Note(
+                f"logrotate rotates {rule.pattern!r:.200} with copytruncate. Lines that Fluent Bit has not read before "
+                "the truncation are lost. If the program can reopen its log file, use create instead."
+            )
             for rule, found in names_by_rule
             if found and "copytruncate" in rule.directives
         ]
@@ -149,19 +153,20 @@ def exclude_rotated(options: Mapping[str, Any], root: Optional[str]) -> tuple[di
             names.update(_list_known_rotated(specs[number]))
             # The owner of a link chooses its target, so these names apply only below that link.
             for path, rule in product(_follow_user_links(found), config.rules):
-                own = _list_rotated(rule, [path], warnings)
+                own = _list_rotated(rule, [path], notes)
                 names.update(path.spell(name) for name in own if _overlap_globs(name, path.real))
             specs[number]["rotated"] = sorted(filter(_SAFE.fullmatch, names))[:MAX_EXCLUSIONS]
             if len(specs[number]["rotated"]) < len(names):
-                warnings.append(
+                text = (
                     f"Input {number} matches rotated files that cannot be excluded, because they have special "
                     f"characters or need more than {MAX_EXCLUSIONS} patterns. Fluent Bit ships their lines twice. "
                     "Use a narrower path, or set exclude."
                 )
-    warnings += _warn_about_patterns(specs, paths)
+                notes.append(Note(text))
+    notes += _note_patterns(specs, paths)
     if root is not None:
-        warnings += _warn_about_files(specs, paths)
-    return {**options, "inputs": specs}, list(dict.fromkeys(warnings))
+        notes += _note_files(specs, paths)
+    return {**options, "inputs": specs}, list(dict.fromkeys(notes))
 
 
 def _list_known_rotated(spec: Mapping[str, Any]) -> list[str]:
@@ -174,8 +179,8 @@ def _list_known_rotated(spec: Mapping[str, Any]) -> list[str]:
     return [path + ROTATED_SUFFIX for path in paths if not _MAGIC.search(path)]
 
 
-def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str, Any], list[str]]:
-    """Return the options with `state` in each tail input, and warnings about files that are shipped again.
+def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str, Any], list[Risk]]:
+    """Return the options with `state` in each tail input, and the risks that files are shipped again.
 
     An input with an edited path takes over the database of the installed input that matched the same files.
 
@@ -192,7 +197,7 @@ def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str
         if state := next((state for state in usable if old.get(state) == file_patterns.split(path)), None):
             specs[number]["state"] = state
             del edited[number], old[state]
-    warnings = []
+    risks = []
     for number, path in edited.items():
         taken = [spec.get("state") for spec in specs]
         related = [
@@ -210,12 +215,13 @@ def keep_positions(options: Mapping[str, Any], installed: str) -> tuple[dict[str
             state += "x"
         specs[number]["state"] = state
         if lost := [pattern for other in related if other != state for pattern in old[other]]:
-            warnings.append(
+            text = (
                 f"Input {number} cannot keep the read positions of {','.join(lost)!r:.200}, because inputs were merged "
                 "or split, or storage_path changed. Fluent Bit ships the files that the input takes over from their "
                 "start, so their lines arrive twice."
             )
-    return {**options, "inputs": specs}, warnings
+            risks.append(Risk("duplicate_lines", text))
+    return {**options, "inputs": specs}, risks
 
 
 def render_script(options: Mapping[str, Any]) -> Optional[str]:
@@ -322,7 +328,7 @@ def _filter_sorted(files: Sequence[str], pattern: str) -> list[str]:
     return [file for file in same_prefix if _matches_glob(file, pattern)]
 
 
-def _list_rotated(rule: logrotate.Rule, paths: Sequence[_Path], warnings: list[str]) -> list[str]:
+def _list_rotated(rule: logrotate.Rule, paths: Sequence[_Path], notes: list[Note]) -> list[str]:
     """Return patterns for the rotated copies of the files that an input reads."""
     source = _resolve(rule.pattern)
     if not any(_overlap_globs(source, path.real) for path in paths):
@@ -352,19 +358,20 @@ def _list_rotated(rule: logrotate.Rule, paths: Sequence[_Path], warnings: list[s
         return patterns
     exact = [name for file, found in names.items() if file not in copies for name in found]
     if any(_overlap_globs(pattern, path.real) for pattern in patterns for path in paths):
-        warnings.append(
+        text = (
             f"logrotate rotates {rule.pattern!r:.200} to names that an input matches, and that other log files could "
             "have too. Only the rotated names of the existing files are excluded. Run this task again after a new "
             "log file appears, or set olddir in the logrotate configuration."
         )
+        notes.append(Note(text))
     return exact
 
 
-def _warn_about_patterns(specs: Sequence[Mapping[str, Any]], paths: Mapping[int, Sequence[_Path]]) -> Iterator[str]:
+def _note_patterns(specs: Sequence[Mapping[str, Any]], paths: Mapping[int, Sequence[_Path]]) -> Iterator[Note]:
     plain = [number for number in paths if not specs[number].get("exclude")]
     for number in plain:
         if not specs[number].get("rotated") and any(path.real.endswith("*") for path in paths[number]):
-            yield (
+            yield Note(
                 f"Input {number} has a path that ends with *, and no rotated names are excluded. If a program rotates "
                 "the files, Fluent Bit ships their lines twice. End the path with the files' extension, or set exclude."
             )
@@ -373,14 +380,14 @@ def _warn_about_patterns(specs: Sequence[Mapping[str, Any]], paths: Mapping[int,
             yield _describe_overlap(first, second)
 
 
-def _describe_overlap(first: int, second: int) -> str:
-    return (
+def _describe_overlap(first: int, second: int) -> Note:
+    return Note(
         f"Inputs {first} and {second} match the same files, directly or through links, so Fluent Bit ships their lines "
         "twice. Put the paths into one input, separated by commas, or set exclude."
     )
 
 
-def _warn_about_files(specs: Sequence[Mapping[str, Any]], paths: Mapping[int, Sequence[_Path]]) -> Iterator[str]:
+def _note_files(specs: Sequence[Mapping[str, Any]], paths: Mapping[int, Sequence[_Path]]) -> Iterator[Note]:
     readers: dict[tuple[int, int], tuple[int, str]] = {}
     for number, found in paths.items():
         excluded = [
@@ -405,7 +412,7 @@ def _warn_about_files(specs: Sequence[Mapping[str, Any]], paths: Mapping[int, Se
             if name.endswith(".gz") or (original != name and original in files):
                 suspects.append(name)
         if suspects:
-            yield (
+            yield Note(
                 f"Input {number} matches files that look like a rotated copy or a second name of a log file, such as "
                 f"{suspects[0]!r:.200}. No logrotate rule produces this name, so the file is not excluded. If it "
                 "repeats the lines of another file, add it to the input's exclude option."

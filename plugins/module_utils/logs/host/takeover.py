@@ -14,14 +14,31 @@ from typing import NamedTuple, Optional
 from ...base.disk.files import read_regular
 from ...base.errors import LogsError
 from ...base.untrusted import MAX_BYTES
+from ...report.model import Fix
+from ...report.risks import Risk
 from ..config.inputs import UNIT
 from . import changed_fields, other_config
-from .install import UNITS_DIRECTORY, CommandRunner, File
+from .install import UNITS_DIRECTORY, CommandRunner
 
 OUR_FILES = ("custodes.yaml", "custodes.conf")
 _DROP_IN_PARENTS = ("/lib", "/usr/lib", "/usr/local/lib", "/run", "/etc")
 """A drop-in hides one of the same name below an earlier directory."""
-_UNIT_FILE = f"{UNITS_DIRECTORY}/{UNIT}"
+UNIT_FILE = f"{UNITS_DIRECTORY}/{UNIT}"
+_RUNNING = ("active", "activating", "reloading")
+_PACKAGE_EXAMPLE = (["cpu"], ["stdout"])
+"""The inputs and the outputs of the configuration in Fluent Bit's packages, which ships nothing."""
+
+
+class State(NamedTuple):
+    """The state of the service. `unit_file` is systemd's UnitFileState, such as enabled or masked."""
+
+    is_running: bool = False
+    unit_file: str = ""
+
+    @property
+    def is_in_use(self) -> bool:
+        """Whether the service runs now, or is enabled."""
+        return self.is_running or self.unit_file in ("enabled", "enabled-runtime")
 
 
 class DropIn(NamedTuple):
@@ -54,46 +71,62 @@ class Service(NamedTuple):
         """Return whether the service runs now."""
         return self._show("ActiveState").get("ActiveState") == "active"
 
-    def warn_of_takeover(self) -> list[str]:
-        """Return a warning if the service runs another configuration now, or would after the next boot."""
+    def read_state(self) -> State:
+        """Return the state that the service has now."""
         state = self._show("ActiveState", "UnitFileState")
-        if state.get("ActiveState") not in ("active", "activating") and state.get("UnitFileState") != "enabled":
+        return State(state.get("ActiveState") in _RUNNING, state.get("UnitFileState", ""))
+
+    def _find_other_pipeline(self) -> Optional[other_config.Pipeline]:
+        """Return the operator's pipeline, if the service runs it now or would after the next boot.
+
+        The pipeline is empty if a script or a variable hides the configuration.
+        """
+        if not self.read_state().is_in_use:
+            return None
+        # The main process can be a script whose child is Fluent Bit.
+        commands = [command for process in self.list_processes() if (command := self._read_command(process))]
+        pipelines = [other_config.read(command, self.root) for command in commands or [self.read_start_command()]]
+        known = next((pipeline for pipeline in pipelines if pipeline.files or pipeline.inputs), None)
+        if known is None:
+            return other_config.Pipeline() if self.has_other_unit() else None
+        is_ours = any(os.path.basename(path) in OUR_FILES for path in known.files)
+        is_example = (known.inputs, known.outputs) == _PACKAGE_EXAMPLE
+        return None if is_ours or is_example else known
+
+    def list_takeover_risks(self) -> list[Risk]:
+        """Return the risk that the operator's pipeline stops, or nothing if there is no such pipeline."""
+        pipeline = self._find_other_pipeline()
+        if pipeline is None:
             return []
-        pipeline = self.read_pipeline()
-        is_ours = any(os.path.basename(path) in OUR_FILES for path in pipeline.files)
-        if is_ours or not (pipeline.files or pipeline.inputs):
-            return []
-        source = pipeline.files[0] if pipeline.files else "its command line"
-        message = (
-            f"{UNIT} runs its own configuration from {source}, and this pipeline replaces it. These inputs stop: "
+        source = f" from {pipeline.files[0]}" if pipeline.files else ""
+        text = (
+            f"{UNIT} runs its own configuration{source}, and this pipeline replaces it. These inputs stop: "
             f"{', '.join(pipeline.inputs) or 'none were recognized'}. These outputs stop: "
-            f"{', '.join(pipeline.outputs) or 'none were recognized'}. The old files are kept. To carry the pipeline "
-            "over, add its inputs to fluent_bit_inputs, and its parsers, filters and outputs to fluent_bit_snippet."
+            f"{', '.join(pipeline.outputs) or 'none were recognized'}."
         )
         if changes := changed_fields.describe(pipeline.entries):
-            message += (
+            text += (
                 " Queries and alerts no longer find these fields, unless fluent_bit_snippet or an output's options "
                 f"restore them: {'; '.join(changes)}."
             )
-        return [message]
+        advice = (
+            "To carry the pipeline over, add its inputs to fluent_bit_inputs, and its parsers, filters and outputs to "
+            "fluent_bit_snippet. Its files are kept, and fluent_bit_state=absent gives the host its service back."
+        )
+        return [Risk("replace_fluent_bit", text, Fix(advice))]
 
     def list_lossy_outputs(self) -> list[str]:
         """Return the outputs of the running service that drop lines in a short outage."""
         pipelines = [other_config.read(self._read_command(pid), self.root) for pid in self.list_processes()]
         return sorted({output for pipeline in pipelines for output in pipeline.lossy_outputs})
 
+    def starts_our_config(self) -> bool:
+        """Return whether the command of the service names the configuration of this collection."""
+        return names_our_config(" ".join(self.read_command()))
+
     def has_other_unit(self) -> bool:
         """Return whether the operator wrote the unit file, or it does not exist."""
-        text = self._read(_UNIT_FILE)
-        return not any(name in text for name in OUR_FILES)
-
-    def plan_backup(self, directory: str) -> list[File]:
-        """Return a copy of the operator's unit file, which the unit of this collection replaces."""
-        text = self._read(_UNIT_FILE)
-        if not text or not self.has_other_unit():
-            return []
-        # A unit may have secrets in any form.
-        return [File(f"{directory}/{UNIT}.orig", text, 0o600, secret=True)]
+        return not names_our_config(self.read_file(UNIT_FILE))
 
     def reject_drop_in(self, config: str) -> None:
         """Raise LogsError if a drop-in starts Fluent Bit with another configuration than `config`."""
@@ -113,7 +146,7 @@ class Service(NamedTuple):
     def list_processes(self) -> list[str]:
         """Return the IDs of the main process, which is 0 for a stopped service, and of its children."""
         pid = self._show("MainPID").get("MainPID", "0")
-        return [pid, *self._read(f"/proc/{pid}/task/{pid}/children").split()]
+        return [pid, *self.read_file(f"/proc/{pid}/task/{pid}/children").split()]
 
     def runs_other_config(self, config: str) -> bool:
         """Return whether the service has a process, and neither that process nor a child runs `config`."""
@@ -138,16 +171,17 @@ class Service(NamedTuple):
             for path in glob.glob(f"{root}{parent}/systemd/system/{UNIT}.d/*.conf")
         }
         for name in sorted(by_name, reverse=True):
-            text = self._read(by_name[name]).replace("\\\n", " ")
+            text = self.read_file(by_name[name]).replace("\\\n", " ")
             commands = re.findall(r"(?m)^[ \t]*ExecStart[ \t]*=(.*)", text)
             if commands:
                 return DropIn(by_name[name], commands[-1].split())
         return None
 
     def _read_command(self, pid: str) -> list[str]:
-        return [word for word in self._read(f"/proc/{pid}/cmdline").split("\0") if word]
+        return [word for word in self.read_file(f"/proc/{pid}/cmdline").split("\0") if word]
 
-    def _read(self, path: str) -> str:
+    def read_file(self, path: str) -> str:
+        """Return the text of a file on the host, or "" if it is unreadable."""
         with suppress(OSError):
             return read_regular(os.path.realpath(self.root.rstrip("/") + path), MAX_BYTES).decode(errors="replace")
         return ""
@@ -156,6 +190,11 @@ class Service(NamedTuple):
         """Return the unit's properties, or {} on a host without systemd."""
         code, output = self.run(["systemctl", "show", f"--property={','.join(properties)}", UNIT], {})
         return dict(line.split("=", 1) for line in output.splitlines() if "=" in line and code == 0)
+
+
+def names_our_config(text: str) -> bool:
+    """Return whether a unit or a command names the configuration of this collection."""
+    return any(name in text for name in OUR_FILES)
 
 
 def _parse_exec_start(state: dict[str, str]) -> list[str]:

@@ -14,6 +14,7 @@ from typing import Any
 
 from ...base.errors import LogsError
 from ...net.kubernetes_objects import Object
+from ...report.model import Note
 from ..config import fluent_bit, inputs, variables
 from . import kubernetes
 
@@ -52,13 +53,15 @@ def check(options: Mapping[str, Any], namespace: str, secrets: Mapping[str, str]
         raise LogsError(" ".join([*problems, "Nothing was changed."]))
 
 
-def warn_of_unmounted(options: Mapping[str, Any]) -> Iterator[str]:
-    """Yield a warning for each path in which Fluent Bit would silently find no file."""
+def note_unmounted(options: Mapping[str, Any]) -> Iterator[Note]:
+    """Yield a note for each path in which Fluent Bit would silently find no file."""
     for spec in options["inputs"]:
         paths = str(spec.get("path") or inputs.CONTAINERS).split(",")
         for path in map(str.strip, paths):
             if not path.startswith(f"{_LOGS}/"):
-                yield f"The pods cannot read {path}, unless the chart's extraVolumes and extraVolumeMounts have it."
+                yield Note(
+                    f"The pods cannot read {path}, unless the chart's extraVolumes and extraVolumeMounts have it."
+                )
 
 
 def build_environment(options: Mapping[str, Any], secrets: Mapping[str, str]) -> dict[str, str]:

@@ -131,8 +131,8 @@ def wait_for_pods(kubectl: Kubectl, nodes: Collection[str]) -> dict[str, str]:
         if len(problems) < fewest:
             fewest, progress_at = len(problems), time.monotonic()
         if time.monotonic() - progress_at > PATIENCE:
-            warning = _read_warning(kubectl, current)
-            return {node: problem + warning for node, problem in problems.items()}
+            event = _read_failure_event(kubectl, current)
+            return {node: problem + event for node, problem in problems.items()}
         time.sleep(2)
 
 
@@ -161,7 +161,7 @@ def _has_data(entry: Object) -> bool:
     return not {"f:data", "f:stringData"}.isdisjoint(entry.get("fieldsV1", ()))
 
 
-def _read_warning(kubectl: Kubectl, current: DaemonSet) -> str:
+def _read_failure_event(kubectl: Kubectl, current: DaemonSet) -> str:
     """Only an event shows that Pod Security or a quota has refused the pods."""
     events = list_objects(
         kubectl, "events", f"--field-selector=involvedObject.uid={current.resource['metadata']['uid']}"

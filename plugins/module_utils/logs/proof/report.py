@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import shlex
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -13,8 +14,8 @@ from ...base.text import count, join_names
 from ...base.times import format_utc
 from ...report.charts import duration
 from ...report.commands import format_playbooks
-from ...report.model import Cell, Fact, Fix, Level, Notice, Report, Section, Table, Verdict
-from ..account.period import SECOND
+from ...report.model import Cell, Fact, Fix, Level, OpenPoint, Remark, Report, Section, Table, Verdict
+from .remarks import format_moment, iter_of_local_copy, list_remarks, merge_hosts
 from .result import HostProof
 
 Json = dict[str, Any]
@@ -45,18 +46,13 @@ def build_report(proofs: Proofs, run: Run) -> Report:
     return Report(
         "Do the log lines arrive?",
         _judge(proofs, run),
-        attention=list(_iter_notices(proofs)),
+        remarks=merge_hosts({name: list_remarks(proof) for name, proof in proofs.items()}),
         sections=[_tabulate("Hosts", _iter_host_rows(proofs)), *sections],
         next_steps=list(_iter_steps(proofs, run)),
         facts=[
             _describe_period(periods) if periods else Fact("Covers", "one new line of each host, and no earlier line")
         ],
     )
-
-
-def format_moment(nanoseconds: int) -> str:
-    """Return a time to the second."""
-    return format_utc(nanoseconds // SECOND)
 
 
 def _tabulate(title: str, rows: Iterator[Sequence[Cell]]) -> Section:
@@ -78,44 +74,30 @@ def _judge(proofs: Proofs, run: Run) -> Verdict:
         if missing:
             parts.append(f"{count(missing, 'line')} {'is' if missing == 1 else 'are'} missing.")
         return Verdict(" ".join(parts), Level.BAD)
-    accounts = [account for proof in everyone for account in proof.accounts.values()]
-    waiting = sum(account["waiting"] for account in accounts) or sum(proof.waiting for proof in everyone)
-    doubts = [f"{count(waiting, 'line')} still {_wait(waiting)}"] if waiting else []
-    if unproven := sorted({name for proof in everyone for name in (*proof.unsearched, *proof.unchecked)}):
-        doubts.append(f"{' and '.join(unproven)} cannot be {'checked' if run.since else 'proven'}")
-    if any(row["problem"] for proof in everyone for row in proof.inputs):
-        doubts.append("an input matches no file")
-    if any(proof.logged.get("lossy_outputs") for proof in everyone):
-        doubts.append("an outage would lose lines")
-    if any(account["expired"] and not account["knows_retention"] for account in accounts):
-        doubts.append("old lines are not checked")
-    if any(proof.local.get("strays") for proof in everyone):
-        doubts.append("lines with times outside of the period are not checked")
-    if accounts:
-        claim = "No checked line is missing" if doubts else "Every line of the local copies has arrived"
-    elif run.is_check_mode or not any(proof.arrivals for proof in everyone):
-        claim = "No line was logged" if run.is_check_mode else "No line was searched for"
-    else:
+    if any(proof.accounts for proof in everyone):
+        is_complete = all(map(_has_complete_account, everyone))
+        claim = "Every line of the local copies has arrived" if is_complete else "No checked line is missing"
+    elif run.is_check_mode:
+        return Verdict("No line was logged.", Level.NEUTRAL)
+    elif any(proof.arrivals for proof in everyone):
         claim = "A new line of each host has arrived"
-    doubts.extend(_iter_limits(proofs))
-    if doubts:
-        return Verdict(f"{claim}, but {', and '.join(doubts)}.", Level.DOUBTFUL)
+    else:
+        return Verdict("No line was searched for.", Level.NEUTRAL)
+    if waiting := sum(proof.waiting for proof in everyone):
+        return Verdict(f"{claim}, and {count(waiting, 'line')} still {_wait(waiting)}.", Level.NEUTRAL)
     return Verdict(f"{claim}.", Level.NEUTRAL if run.is_check_mode else Level.GOOD)
+
+
+def _has_complete_account(proof: HostProof) -> bool:
+    accounts = proof.accounts.values()
+    has_unknown_expiry = any(account["expired"] and not account["knows_retention"] for account in accounts)
+    has_waiting_lines = any(account["waiting"] for account in accounts)
+    has_unread_lines = bool(proof.local.get("strays") or proof.local.get("damaged"))
+    return not (proof.unchecked or has_unknown_expiry or has_waiting_lines or has_unread_lines)
 
 
 def _wait(lines: int) -> str:
     return "waits" if lines == 1 else "wait"
-
-
-def _iter_limits(proofs: Proofs) -> Iterator[str]:
-    """Yield the reasons why lines can be lost although all lines that were compared have arrived."""
-    everyone = proofs.values()
-    if any(output["has_dead_letters"] for proof in everyone for output in proof.outputs.values()):
-        yield "there are dead letters"
-    if any(proof.local.get("damaged") for proof in everyone):
-        yield "some local files are damaged"
-    if any(describe_uncovered(proof.local, proof.period) for proof in everyone):
-        yield "a local copy does not cover the whole period"
 
 
 def _iter_host_rows(proofs: Proofs) -> Iterator[Sequence[Cell]]:
@@ -161,18 +143,6 @@ def _iter_account_rows(proofs: Proofs) -> Iterator[Sequence[Cell]]:
         local = f"{proof.local['lines']} lines, " if "lines" in proof.local else ""
         for backend, reason in proof.unchecked.items():
             yield name, backend, f"{local}not checked: {reason}"
-        if uncovered := describe_uncovered(proof.local, proof.period):
-            yield name, uncovered
-
-
-def describe_uncovered(local: Json, period: Sequence[int]) -> str:
-    """Return the part of a period that the local copy does not have, or ""."""
-    if not local:
-        return ""
-    begins_at = min(local["begins_at"] or period[1], period[1])
-    if begins_at - period[0] < SECOND:
-        return ""
-    return f"the local copy does not cover {format_moment(period[0])} to {format_moment(begins_at)}"
 
 
 def _describe_expiry(account: Json) -> str:
@@ -182,47 +152,13 @@ def _describe_expiry(account: Json) -> str:
     return f"{account['expired']} before {format_moment(account['expired_before'])} {reason}"
 
 
-def _iter_notices(proofs: Proofs) -> Iterator[Notice]:
-    """Hosts with the same sentence share a notice. The failures follow the report, as the errors of their hosts."""
-    hosts: dict[Notice, list[str]] = {}
-    for name, proof in proofs.items():
-        for notice in _iter_host_notices(proof):
-            hosts.setdefault(notice, []).append(name)
-    for notice, names in hosts.items():
-        yield notice._replace(text=f"{join_names(names)}: {notice.text}")
-
-
-def _iter_host_notices(proof: HostProof) -> Iterator[Notice]:
-    if lossy := proof.logged.get("lossy_outputs"):
-        text = f"Fluent Bit drops lines after at most three retries of {', '.join(lossy):.500}."
-        yield Notice(text, Fix("Set their retry_limit to no_limits, or run deploy_log_pipeline."))
-    yield from (Notice(row["problem"]) for row in proof.inputs if row["problem"] and not row["is_wrong"])
-    for alias, reason in proof.unsearched.items():
-        yield Notice(f"{alias} is not proven, because {reason}.")
-    for alias, output in proof.outputs.items():
-        if output["has_dead_letters"]:
-            fix = Fix("On the host, run:", f"custodes dead-letters --replay {alias}")
-            yield Notice(f"{alias} has refused lines, which are kept as dead letters.", fix)
-    yield from map(Notice, proof.local.get("damaged", ()))
-    if proof.clock_offset:
-        direction = "ahead of" if proof.clock_offset > 0 else "behind"
-        text = f"The clock is about {duration(abs(proof.clock_offset))} {direction} the controller's."
-        yield Notice(text, Fix("Correct it. The lines have the times of that clock, and so has an account's period."))
-    if strays := proof.local.get("strays"):
-        text = f"The period has got {count(strays, 'line')} with an earlier time, or with a time in the future."
-        advice = "To check the earlier ones, choose a longer period. Check the time zones of the parsers and senders."
-        yield Notice(text, Fix(advice))
-    if any(account["expired"] and not account["knows_retention"] for account in proof.accounts.values()):
-        advice = "To tell a loss from the retention, set it, as in log_pipeline_retention: {primary: 30d}."
-        yield Notice("A backend has no line of any host from the start of the period.", Fix(advice))
-
-
 def _iter_steps(proofs: Proofs, run: Run) -> Iterator[Fix]:
     everyone = proofs.values()
     if any(proof.missing for proof in everyone) and not run.can_refill:
         command = run.format_proof(log_pipeline_since=run.since, log_pipeline_refill="true")
         yield Fix("Send the missing lines from the local copies:", command)
-    if any(proof.waiting for proof in everyone):
+    accounts = [account for proof in everyone for account in proof.accounts.values()]
+    if any(proof.waiting for proof in everyone) or any(account["waiting"] for account in accounts):
         command = run.format_proof(log_pipeline_since=run.since or "4h")
         action = "run this again" if run.since else "account for the time of the outage"
         yield Fix(f"When no line waits any more, {action}:", command)
@@ -232,6 +168,15 @@ def _iter_steps(proofs: Proofs, run: Run) -> Iterator[Fix]:
     elif any(proof.pipeline for proof in everyone) and not run.since:
         advice = "This proof does not show whether anybody is told of an outage. To find out, run:"
         yield Fix(advice, format_playbooks("assess_monitoring", inventory=run.inventory))
+
+
+def offer_refill(lacking: Proofs) -> str:
+    """Return the subject of the question before a refill."""
+    totals: Counter[str] = Counter()
+    for proof in lacking.values():
+        totals.update(proof.missing)
+    lines = " and ".join(f"{count(total, 'line')} to {alias}" for alias, total in totals.items())
+    return f"A refill sends {lines}, from {join_names(list(lacking))}."
 
 
 def describe_refills(proofs: Proofs) -> Iterator[str]:
@@ -253,18 +198,17 @@ def build_collection_report(path: str, period: Sequence[int], results: Mapping[s
     total = sum(result.get("lines", 0) for result in results.values())
     answered = sum("lines" in result for result in results.values())
     text = f"{total} lines of {answered} of {len(results)} hosts are in {path}."
-    rows = []
-    is_complete = True
+    rows: list[Sequence[Cell]] = []
+    remarks: dict[str, list[Remark]] = {}
     for name, result in results.items():
-        lines = f"{result['lines']} lines" if "lines" in result else "not read"
-        local = result.get("local", {})
-        doubts = [describe_uncovered(local, period), *local.get("damaged", ()), result["problem"]]
-        rows.append((name, lines, *doubts))
-        if any(doubts):
-            is_complete = False
+        rows.append((name, f"{result['lines']} lines" if "lines" in result else "not read"))
+        remarks[name] = list(iter_of_local_copy(result.get("local", {}), period))
+        if result["problem"]:
+            remarks[name].append(OpenPoint(f"The file lacks lines. {result['problem']}"))
     return Report(
         "Which lines do the hosts have?",
-        Verdict(text, Level.GOOD if is_complete else Level.DOUBTFUL),
+        Verdict(text, Level.GOOD if answered else Level.BAD),
         sections=[_tabulate("Hosts", iter(rows))],
         facts=[_describe_period([period])],
+        remarks=merge_hosts(remarks),
     )

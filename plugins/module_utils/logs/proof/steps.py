@@ -168,9 +168,8 @@ class Prover:
         for alias, search in searches.items():
             retention = {name: search[name] for name in ("expired_before", "knows_retention")}
             proof.accounts[alias] = {**accounts[alias], **retention}
-        proof.local = {name: proof.local[name] for name in ("begins_at", "damaged", "strays")} | {
-            "lines": _sum(proof.local)
-        }
+        kept = {name: proof.local[name] for name in ("begins_at", "is_full", "damaged", "strays")}
+        proof.local = {**kept, "lines": _sum(proof.local)}
 
     def _identify(self) -> Json:
         return {"period": self._proof.period, "run": self._request.run}

@@ -78,8 +78,9 @@ class Host:
         self.queue.parent.mkdir(mode=0o700)
         self.queue.mkdir()
         (directory / "custodes.env").touch()
+        rotation = {"alias": "local", "rotate_max_files": "10", "rotate_max_size": "100000000"}
         outputs = {
-            "local": {"name": "file", "path": str(self.copy.parent), "file": self.copy.name},
+            "local": {"name": "file", "path": str(self.copy.parent), "file": self.copy.name, **rotation},
             "primary": {"name": "loki", "host": "loki", "port": "3100", "labels": "job=fluent-bit, host=${HOSTNAME}"},
             "secondary": {"name": "opensearch", "host": "search", "port": "9200"},
         }

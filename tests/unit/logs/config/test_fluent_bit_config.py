@@ -190,11 +190,11 @@ def test_opensearch_does_not_duplicate_repeated_chunks() -> None:
     assert "generate_id" not in build_output("secondary", {"type": "es", "host": "x", "port": 1, "token_env": "KEY"})
 
 
-def test_es_with_an_api_key_causes_a_warning() -> None:
+def test_es_with_an_api_key_is_a_risk() -> None:
     outputs = {"primary": {"type": "es", "user": "u", "token_env": "A"}, "secondary": {"type": "es", "token_env": "B"}}
-    (warning,) = preflight.warnings(outputs)
-    assert warning.startswith("The secondary output has the type es")
-    assert "use a password" in warning
+    (risk,) = preflight.list_output_risks(outputs)
+    assert risk.text.startswith("The secondary output has the type es")
+    assert "use a password" in risk.fix.advice
 
 
 @pytest.mark.parametrize(

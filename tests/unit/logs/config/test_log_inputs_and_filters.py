@@ -14,6 +14,7 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.config import listeners, redact
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPT, Consent
 from lab.pki import Authority
 
 ROOT = Path(__file__).resolve().parents[4]
@@ -23,7 +24,7 @@ SECRET = "hunter2"
 TOKEN = "Zq7" * 8
 
 
-def configure(directory: Path, **changed: Any) -> dict[str, Any]:
+def configure(directory: Path, accepted_risks: str = "", **changed: Any) -> dict[str, Any]:
     params = {
         "inputs": [SYSLOG], "primary": {"type": "loki", "host": "10.0.0.1", "port": 1},
         "secondary": {"type": "loki", "host": "10.0.0.2", "port": 1}, "local_file": {"max_bytes": 1000, "keep": 1},
@@ -31,7 +32,9 @@ def configure(directory: Path, **changed: Any) -> dict[str, Any]:
         "metrics_listen": None, "metrics_port": 2020, "secrets": {"SET": "x"}, "format": "yaml",
         "config_directory": "/etc", "binary": "/nonesuch", "unit": None, "manifest": None, "state": "present",
     }  # fmt: skip
-    return pipeline.configure({**params, **changed}, lambda *_arguments: (0, ""), check_mode=True, root=str(directory))
+    options = {**params, **changed}
+    consent = Consent(read={ACCEPT: accepted_risks}.get)
+    return pipeline.configure(options, lambda *_arguments: (0, ""), consent, check_mode=True, root=str(directory))
 
 
 def output(**options: Any) -> dict[str, Any]:
@@ -136,12 +139,12 @@ def test_the_module_documents_every_option_and_rule() -> None:
     assert {*listeners.OPTIONS, *listeners.FRAMINGS, *redact.RULES} <= set(documented)
 
 
-def test_an_otlp_input_without_client_certificates_causes_a_warning(tmp_path: Path) -> None:
+def test_an_otlp_input_without_client_certificates_gets_a_note(tmp_path: Path) -> None:
     Authority(tmp_path).issue("a")
     mutual = {"type": "opentelemetry", "port": 1, "cert_file": "/a.pem", "key_file": "/a.key"}
     inputs = [SYSLOG, {**mutual, "client_ca_file": "/ca.pem"}, {"type": "opentelemetry"}]
-    warnings = configure(tmp_path, inputs=inputs)["warnings"]
-    assert [warning[:7] for warning in warnings if "client_ca_file" in warning] == ["Input 2"]
+    notes = configure(tmp_path, inputs=inputs)["remarks"]
+    assert [note.text[:7] for note in notes if "client_ca_file" in note.text] == ["Input 2"]
 
 
 def test_an_otlp_input_narrows_only_the_outputs_that_match_every_tag() -> None:

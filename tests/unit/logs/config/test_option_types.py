@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An option that is accepted works, and an option without effect gets a warning."""
+"""An option that is accepted works, and an option without effect is a risk."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import re
 import pytest
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import RiskError
 from unit.logs.config.test_log_inputs_and_filters import configure
 
 FILES = {"type": "files", "path": "/logs/*/*.log"}
@@ -22,7 +23,7 @@ def primary(kind, **options):
 
 
 def render(directory, **changed):
-    result = configure(directory, **{"inputs": [FILES], "manifest": "/a.yaml", **changed})
+    result = configure(directory, "es_api_key,forged_origin", **{"inputs": [FILES], "manifest": "/a.yaml", **changed})
     return yaml.safe_load(yaml.safe_load(result["config_map"])["data"]["fluent-bit.yaml"])["pipeline"]
 
 
@@ -56,7 +57,7 @@ def test_a_uri_starts_with_a_slash(tmp_path, uri, sent):
 
 
 @pytest.mark.parametrize(
-    ("changed", "warning"),
+    ("changed", "words"),
     [
         ({"inputs": [{"type": "journal", "exclude": "sshd"}]}, "Input 0 sets exclude, which has no effect"),
         ({"inputs": [{"type": "journal", "path": "/j"}]}, "Input 0 sets path, which has no effect"),
@@ -73,24 +74,31 @@ def test_a_uri_starts_with_a_slash(tmp_path, uri, sent):
         (primary("loki", user="a"), "sends no credentials"),
         (primary("loki", tls="false", ca_file="/ca.pem"), "sets ca_file, which has no effect"),
         ({"local_file": {"max_bytes": 1000, "keep": 0}}, "sets keep, which has no effect"),
-        ({"snippet": {"filters": [{"name": "grep", "match": "app.*", "exclude": "log a"}]}}, "fits no tag"),
         ({"snippet": {**JSON, "filters": [PARSE]}}, "Set reserve_data to true"),
         ({"secrets": {"https_proxy": "http://proxy:3128"}}, "reads only HTTP_PROXY"),
         ({"secrets": {"HTTP_PROXY": "http://proxy:3128", "NO_PROXY": "a,.example.com"}}, "List each host"),
     ],
 )
-def test_an_option_without_effect_gets_one_warning(tmp_path, changed, warning):
-    (message,) = configure(tmp_path, **changed)["warnings"]
-    assert warning in message
+def test_an_option_without_effect_is_one_risk(tmp_path, changed, words):
+    with pytest.raises(RiskError) as raised:
+        configure(tmp_path, **changed)
+    (risk,) = raised.value.risks
+    assert words in f"{risk.text} {risk.fix}"
 
 
-def test_options_with_an_effect_get_no_warning(tmp_path):
+def test_options_with_an_effect_get_no_remark(tmp_path):
     changed = {
         "primary": {"preset": "axiom", "host": "10.0.0.1", "dataset": "hosts", "token_env": "SET", "index": None},
         "snippet": {**JSON, "filters": [{**PARSE, "match": "sys*", "reserve_data": True}]},
         "secrets": {"SET": "x", "HTTP_PROXY": "http://proxy:3128", "NO_PROXY": "loki.example.com"},
     }
-    assert configure(tmp_path, **changed)["warnings"] == []
+    assert configure(tmp_path, binary="/bin/true", **changed)["remarks"] == []
+
+
+def test_a_filter_for_the_inputs_of_other_hosts_gets_a_note(tmp_path):
+    own = {"filters": [{"name": "grep", "match": "app.*", "exclude": "log a"}]}
+    (note,) = configure(tmp_path, binary="/bin/true", snippet=own)["remarks"]
+    assert "fits no tag" in note.text
 
 
 @pytest.mark.parametrize(

@@ -89,7 +89,7 @@ def test_an_installation_with_the_earlier_default_stays_as_it_is(config_format):
     host = install([JOURNAL], config_format)
     choice = choose({}, host, [host, LEADER])
     assert (choice.inputs, choice.derived) == ([JOURNAL], [])
-    assert ["/srv/audit/vault.json" in warning for warning in choice.warnings] == [True]
+    assert ["/srv/audit/vault.json" in note.text for note in choice.notes] == [True]
 
 
 @pytest.mark.parametrize("name", ["custodes.yaml.txt", "custodes.conf.txt"])
@@ -100,7 +100,7 @@ def test_the_inputs_of_a_released_configuration_are_not_taken_for_an_audit_log(c
 
 
 @pytest.mark.parametrize(
-    ("given", "warns"),
+    ("given", "notes"),
     [
         (JOURNAL, True),
         ({"type": "files", "path": "/srv/audit/*"}, False),
@@ -108,17 +108,17 @@ def test_the_inputs_of_a_released_configuration_are_not_taken_for_an_audit_log(c
         ({"type": "files", "path": "/srv/*.json"}, True),
     ],
 )
-def test_set_inputs_without_the_audit_file_cause_a_warning(given, warns):
+def test_set_inputs_without_the_audit_file_get_a_note(given, notes):
     host = Observation(tails=describe_tails(build_planned([given])))
-    assert len(check_given({}, host, [host, LEADER]).warnings) == warns
-    assert check_given({}, host, [host, STANDBY]).warnings == []
+    assert len(check_given({}, host, [host, LEADER]).notes) == notes
+    assert check_given({}, host, [host, STANDBY]).notes == []
 
 
 def test_an_input_reads_the_audit_file_through_a_link(tmp_path):
     (tmp_path / "link").symlink_to(tmp_path / "real")
     tails = describe_tails(build_planned([{"type": "files", "path": f"{tmp_path}/link/*.log"}]))
     host = Observation(audit_files=[f"{tmp_path}/real/audit.log"], tails=tails)
-    assert check_given({}, host, [host]).warnings == []
+    assert check_given({}, host, [host]).notes == []
 
 
 def test_a_missing_derived_file_does_not_fail_the_proof(tmp_path):

@@ -17,7 +17,9 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.disk import install as base_install
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import FileError, LogsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
-from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import ca_files, install
+from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import ca_files, earlier_service, install
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Note
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPT, Consent, RiskError
 from lab.pki import Authority
 from unit.notify.webserver import serving
 
@@ -38,6 +40,7 @@ class Host:
         self.failing_commands: set[str] = set()
         self.state = {"ActiveState": "inactive", "UnitFileState": "disabled", "ActiveEnterTimestampMonotonic": "0"}
         self.ready = True
+        self.consent = Consent()
         binary = root / "fluent-bit"
         binary.touch()
         self.options: dict[str, Any] = {
@@ -85,7 +88,8 @@ class Host:
 
     def configure(self, *, check_mode: bool = False, **overrides: Any) -> dict[str, Any]:
         self.commands = []
-        return pipeline.configure({**self.options, **overrides}, self.run, check_mode=check_mode, root=str(self.root))
+        options = {**self.options, **overrides}
+        return pipeline.configure(options, self.run, self.consent, check_mode=check_mode, root=str(self.root))
 
     def list_subcommands(self, program: str) -> list[str]:
         return [command[1] for command in self.commands if command[0] == program]
@@ -106,6 +110,7 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
     monkeypatch.setattr(pipeline, "metrics_ready", lambda _url: fake_host.ready)
     monkeypatch.setattr(install, "STARTUP_TIMEOUT", 0.05)
     monkeypatch.setattr(install, "POLL_SECONDS", 0.01)
+    monkeypatch.setattr(earlier_service, "SETTLE_SECONDS", 0)
     return fake_host
 
 
@@ -144,7 +149,7 @@ def test_check_install_and_remove(host: Host) -> None:
     preview = host.configure(check_mode=True)
     assert (preview["changed"], preview["validated"], preview["restarted"]) == (True, True, True)
     assert host.files() == {}
-    assert host.list_subcommands("systemctl") == []
+    assert set(host.list_subcommands("systemctl")) == {"show"}
     result = host.configure()
     assert result["changed_files"] == preview["changed_files"]
     assert set(host.files()) == {
@@ -152,7 +157,7 @@ def test_check_install_and_remove(host: Host) -> None:
         "/etc/fluent-bit/custodes.env",
         "/etc/systemd/system/fluent-bit.service",
     }
-    assert host.list_subcommands("systemctl") == ["show", "daemon-reload", "enable", "restart", "show"]
+    assert host.list_subcommands("systemctl") == [*["show"] * 3, "daemon-reload", "enable", "restart", "show"]
     for rerun in (host.configure(check_mode=True), host.configure()):
         assert (rerun["changed"], rerun["changed_files"], rerun["restarted"]) == (False, [], False)
     assert "restart" not in host.list_subcommands("systemctl")
@@ -258,6 +263,7 @@ def test_a_failed_first_installation_leaves_nothing(host: Host, fails: set[str])
 
 
 def test_the_rollback_restarts_a_previous_fluent_bit_with_its_own_unit(host: Host) -> None:
+    host.consent = Consent(read={ACCEPT: "replace_fluent_bit"}.get)
     host.ready = False
     host.state = {"ActiveState": "active", "UnitFileState": "enabled", "ActiveEnterTimestampMonotonic": "0"}
     with pytest.raises(LogsError, match="files were restored, and the service was restarted with them"):
@@ -328,7 +334,7 @@ def test_a_missing_fluent_bit_binary_is_refused_except_in_check_mode(host: Host)
     assert (result["changed"], result["validated"]) == (True, False)
     with pytest.raises(LogsError, match=r"/nowhere does not exist, .* fluent_bit_install.* Nothing was changed\."):
         host.configure(binary="/nowhere")
-    assert host.commands == []
+    assert {command[1] for command in host.commands} == {"show"}
     assert host.files() == {}
 
 
@@ -338,11 +344,23 @@ def test_read_from_tail_can_be_a_string(host: Host) -> None:
         assert f"read_from_tail: {expected}" in host.files()["/etc/fluent-bit/custodes.yaml"]
 
 
-def test_warnings_about_accepted_options(host: Host) -> None:
-    assert host.configure(check_mode=True)["warnings"] == []
-    (warning,) = host.configure(check_mode=True, s3={"bucket": "logs", "region": "eu-central-1"})["warnings"]
-    assert "does not verify the host name" in warning
-    assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["warnings"] == []
+def test_notes_about_accepted_options(host: Host) -> None:
+    assert host.configure(check_mode=True)["remarks"] == []
+    (note,) = host.configure(check_mode=True, s3={"bucket": "logs", "region": "eu-central-1"})["remarks"]
+    assert "does not verify the host name" in note.text
+    assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["remarks"] == []
+
+
+def test_an_option_is_a_risk_only_in_a_run_that_changes_the_configuration(host: Host) -> None:
+    secondary = {"type": "es", "host": "10.0.0.2", "port": 9200, "token_env": "LOKI_TOKEN"}
+    with pytest.raises(RiskError, match="custodes_accept_risks=es_api_key"):
+        host.configure(secondary=secondary)
+    assert not host.files()
+    host.consent = Consent(read={ACCEPT: "es_api_key"}.get)
+    host.configure(secondary=secondary)
+    host.consent = Consent()
+    (note,) = host.configure(secondary=secondary, secrets={"LOKI_TOKEN": "rotated"})["remarks"]
+    assert (type(note), "API key" in note.text) == (Note, True)
 
 
 def test_the_configuration_is_not_validated_if_fluent_bit_is_missing(host: Host) -> None:
@@ -351,12 +369,12 @@ def test_the_configuration_is_not_validated_if_fluent_bit_is_missing(host: Host)
 
 
 @pytest.mark.parametrize(("name", "count"), [("HOME", 1), ("TEAM", 0), ("PW", 0), ("NODE_NAME", 0), ("HOSTNAME", 0)])
-def test_manifest_warns_of_a_variable_that_is_not_provided(host: Host, name: str, count: int) -> None:
+def test_manifest_notes_a_variable_that_is_not_provided(host: Host, name: str, count: int) -> None:
     user = f"a${{{name}}}b"
     output = {"type": "opensearch", "host": "10.0.0.2", "port": 9200, "index": "logs", "user": user, "token_env": "PW"}
     result = host.configure(unit=None, manifest="/out.yaml", secrets={"TEAM": "blue"}, secondary=output)
     assert user in result["config_map"]
-    assert sum(f"http_user contains ${{{name}}}" in warning for warning in result["warnings"]) == count
+    assert sum(f"http_user contains ${{{name}}}" in note.text for note in result["remarks"]) == count
 
 
 def test_only_the_manifest_is_written(host: Host, tmp_path: Path) -> None:

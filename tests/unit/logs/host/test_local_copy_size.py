@@ -47,7 +47,7 @@ def read_rotation(host):
     ],
 )
 def test_the_archives_follow_the_queue_only_where_a_timer_limits_them(host, changed, expected):
-    assert host.configure(**{**DEFAULTS, **changed})["warnings"] == []
+    assert host.configure(**{**DEFAULTS, **changed})["remarks"] == []
     assert read_rotation(host) == expected
 
 
@@ -57,15 +57,15 @@ def test_a_pod_keeps_ten_plain_files(host):
     assert "rotate_gzip: 'off'" in config_map
 
 
-@pytest.mark.parametrize(("queue", "warnings"), [(3 * GB, 0), (5 * GB, 1)])
-def test_a_disk_that_just_fits_ten_plain_files_is_accepted(host, monkeypatch, queue, warnings):
+@pytest.mark.parametrize(("queue", "notes"), [(3 * GB, 0), (5 * GB, 1)])
+def test_a_disk_that_just_fits_ten_plain_files_is_accepted(host, monkeypatch, queue, notes):
     needed = 3 * queue + 2 * GB + 11 * 102_000_000
     options = {**DEFAULTS, "queue_max_bytes": queue}
     simulate(monkeypatch, needed - 1)
     with pytest.raises(LogsError, match="may write"):
         host.configure(**options)
     simulate(monkeypatch, needed)
-    assert len(host.configure(**options)["warnings"]) == warnings
+    assert len(host.configure(**options)["remarks"]) == notes
     assert read_rotation(host) == (90, "on")
 
 

@@ -32,8 +32,8 @@ def test_an_unreachable_output_is_named():
     with serving(answer(401)) as server:
         ports = {"primary": server.port, "secondary": CLOSED.rpartition(":")[2]}
         outputs = [{"alias": alias, "host": "127.0.0.1", "port": port, "tls": "off"} for alias, port in ports.items()]
-        (warning,) = dry_run.warn_of_unreachable({"outputs": outputs}, {}, {})
-    assert "secondary" in warning
+        (open_point,) = dry_run.iter_unreachable({"outputs": outputs}, {}, {})
+    assert "secondary" in open_point.text
 
 
 def test_a_search_must_work_but_its_index_may_be_missing(capsys):

@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import pipeline
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.host import rotation
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import Consent
 
 from .test_fluent_bit_install import Host
 
@@ -30,8 +31,8 @@ def create(root: Path, config: str, *files: str) -> None:
 
 def plan(root: Path, *paths: str, **spec: Any) -> tuple[list[str], str]:
     inputs = [{"type": "files", "path": path, **spec} for path in paths]
-    options, warnings = rotation.exclude_rotated({"inputs": inputs}, str(root))
-    return options["inputs"][0]["rotated"], " ".join(warnings)
+    options, notes = rotation.exclude_rotated({"inputs": inputs}, str(root))
+    return options["inputs"][0]["rotated"], " ".join(map(str, notes))
 
 
 @pytest.mark.parametrize(
@@ -63,13 +64,13 @@ def test_only_names_that_logrotate_produces_are_excluded(
 
 def test_a_rotation_does_not_change_the_exclusions(tmp_path: Path) -> None:
     create(tmp_path, f"/l/*.log {DATED}", "l/app.log")
-    patterns, warnings = plan(tmp_path, "/l/*.log")
-    assert "Only the rotated names of the existing files are excluded" in warnings
+    patterns, notes = plan(tmp_path, "/l/*.log")
+    assert "Only the rotated names of the existing files are excluded" in notes
     (tmp_path / "l/app-20261128.log").touch()
-    assert plan(tmp_path, "/l/*.log") == (patterns, warnings)
+    assert plan(tmp_path, "/l/*.log") == (patterns, notes)
 
 
-def test_copytruncate_causes_a_warning_if_an_input_reads_the_file(tmp_path: Path) -> None:
+def test_copytruncate_gets_a_note_if_an_input_reads_the_file(tmp_path: Path) -> None:
     create(tmp_path, "copytruncate\n/l/app.log {}")
     assert "with copytruncate" in plan(tmp_path, "/l/*.log")[1]
     assert plan(tmp_path, "/other/*.log") == ([], "")
@@ -107,23 +108,23 @@ def test_an_exclusion_uses_the_directory_name_of_the_input(tmp_path: Path) -> No
      b"include /etc/missing", b"include /etc/fifo", b"include /etc/\0", b"include /etc/writable"],
     ids=lambda content: repr(content[:24]),
 )  # fmt: skip
-def test_a_broken_file_causes_a_warning_and_hides_no_other_file(tmp_path: Path, content: bytes) -> None:
+def test_a_broken_file_gets_a_note_and_hides_no_other_file(tmp_path: Path, content: bytes) -> None:
     create(tmp_path, "include /etc/d\n", "etc/d/a", "etc/d/b", "etc/writable")
     os.mkfifo(tmp_path / "etc/fifo")
     (tmp_path / "etc/writable").write_text("/l/secure {}")
     (tmp_path / "etc/writable").chmod(0o666)
     (tmp_path / "etc/d/a").write_bytes(content)
     (tmp_path / "etc/d/b").write_text("/l/app.log {}")
-    patterns, warnings = plan(tmp_path, "/l/*")
+    patterns, notes = plan(tmp_path, "/l/*")
     assert patterns == ["/l/app.log.[0-9]"]
-    assert "Cannot use the logrotate configuration" in warnings
+    assert "Cannot use the logrotate configuration" in notes
 
 
 @pytest.mark.parametrize("name", ["a,b", "${TOKEN}", "a\nb", "a'b", "*", "\udcff"], ids=ascii)
 def test_a_hostile_file_name_does_not_reach_the_configuration(tmp_path: Path, name: str) -> None:
     create(tmp_path, f"/l/*.log {DATED}", f"l/{name}.log")
-    patterns, warnings = plan(tmp_path, "/l/*.log")
-    assert (patterns, bool(warnings)) == ([], True)
+    patterns, notes = plan(tmp_path, "/l/*.log")
+    assert (patterns, bool(notes)) == ([], True)
 
 
 @pytest.mark.parametrize(
@@ -138,48 +139,51 @@ def test_a_hostile_file_name_does_not_reach_the_configuration(tmp_path: Path, na
         (["/l/*.log,/l/app.log", "/l/*.txt", "/l/*/*.log"], ["l/app.log", "l/own-20261128.log"], ""),
     ],
 )
-def test_other_duplicates_cause_a_warning(tmp_path: Path, paths: list[str], files: list[str], message: str) -> None:
+def test_other_duplicates_get_a_note(tmp_path: Path, paths: list[str], files: list[str], message: str) -> None:
     create(tmp_path, "", *files)
     (tmp_path / "link").symlink_to("l/app.log")
-    patterns, warnings = plan(tmp_path, *paths)
-    assert (patterns, bool(warnings)) == ([], bool(message))
-    assert message in warnings
+    patterns, notes = plan(tmp_path, *paths)
+    assert (patterns, bool(notes)) == ([], bool(message))
+    assert message in notes
 
 
 def test_the_module_installs_the_exclusions_and_removes_an_unused_script(tmp_path: Path) -> None:
     create(tmp_path, f"/l/app.log {DATED}")
     host, directory = Host(tmp_path), tmp_path / "etc/fluent-bit"
     options = {**host.options, "unit": None, "inputs": [{"type": "files", "path": "/l/app*.log"}]}
-    pipeline.configure(options, host.run, check_mode=False, root=str(tmp_path))
+    pipeline.configure(options, host.run, host.consent, check_mode=False, root=str(tmp_path))
     assert all("/l/app-[0-9]" in (directory / name).read_text() for name in ("custodes.yaml", rotation.SCRIPT))
-    manifest = pipeline.configure({**options, "manifest": "/m.yml"}, host.run, check_mode=True, root=str(tmp_path))
+    manifest = pipeline.configure(
+        {**options, "manifest": "/m.yml"}, host.run, host.consent, check_mode=True, root=str(tmp_path)
+    )
     assert "/l/app-[0-9]" not in manifest["config_map"]
     create(tmp_path, "")
     options["inputs"] = [{"type": "files", "path": "/l/app.log"}]
-    pipeline.configure(options, host.run, check_mode=False, root=str(tmp_path))
+    pipeline.configure(options, host.run, host.consent, check_mode=False, root=str(tmp_path))
     assert not (directory / rotation.SCRIPT).exists()
 
 
 @pytest.mark.parametrize("config_format", ["yaml", "classic"])
-def test_an_edited_path_keeps_its_positions_or_causes_a_warning(tmp_path: Path, config_format: str) -> None:
+def test_an_edited_path_keeps_its_positions_or_is_a_risk(tmp_path: Path, config_format: str) -> None:
     host = Host(tmp_path)
 
     def deploy(*paths: str, **changed: Any) -> tuple[list[str], bool]:
         inputs = [{"type": "files", "path": path} for path in paths]
         options = {**host.options, "unit": None, "inputs": inputs, "format": config_format, **changed}
-        planned, done = (
-            pipeline.configure(options, host.run, check_mode=mode, root=str(tmp_path)) for mode in (True, False)
-        )
-        assert planned["warnings"] == done["warnings"]
+        questions: list[str] = []
+        consent = Consent(ask=lambda question: questions.append(question) or "yes")
+        for mode in (True, False):
+            pipeline.configure(options, host.run, consent, check_mode=mode, root=str(tmp_path))
+        assert questions[:1] == questions[1:]
         (config,) = (tmp_path / "etc/fluent-bit").glob("custodes.[yc]*")
-        return re.findall(r"tail-\w+\.db", config.read_text()), "from their start" in str(done["warnings"])
+        return re.findall(r"tail-\w+\.db", config.read_text()), "from their start" in str(questions)
 
     (first, second), _ = deploy("/l/it's.log", "/m/b.log")
     for _ in range(2):
         assert deploy("/m/b.log", "/l/it's.log,/l/c.log") == ([second, first], False)
     # Two inputs never share a database.
-    databases, warned = deploy("/l/c.log", "/l/it's.log", "/m/b.log")
-    assert (databases[::2], len(set(databases)), warned) == ([first, second], 3, True)
+    databases, asked = deploy("/l/c.log", "/l/it's.log", "/m/b.log")
+    assert (databases[::2], len(set(databases)), asked) == ([first, second], 3, True)
     assert deploy("/l/c.log,/m/b.log") == ([first], True)
     assert deploy("/l/c.log,/m/b.log", storage_path="/other")[1]
 

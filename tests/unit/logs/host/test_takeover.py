@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import LogsError
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import OpenPoint
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.risks import ACCEPT, Consent, RiskError
 from unit.logs.host.test_fluent_bit_install import host
 
 __all__ = ["host"]
@@ -14,6 +16,7 @@ __all__ = ["host"]
 OURS = "/etc/fluent-bit/custodes.yaml"
 UNIT = f"# Ansible managed\n[Service]\nExecStart=/bin/fluent-bit -c {OURS}\n"
 UNIT_FILE = "/etc/systemd/system/fluent-bit.service"
+OLD_UNIT = "[Service]\nEnvironment=TOKEN=hunter2\nExecStart=/bin/fluent-bit -c /etc/old/main.conf\n"
 DROP_IN = f"{UNIT_FILE}.d/override.conf"
 CLASSIC = {
     "/etc/old/main.conf": "[SERVICE]\r\n  Flush 1\r\n[INPUT]\r\n  Name tail\r\n  Path /a.log\r\n@INCLUDE *.out\r\n",
@@ -40,34 +43,145 @@ def start(host, config):
     write(host, {"/proc/7/cmdline": f"/bin/fluent-bit\0-c\0{config}\0"})
 
 
+def accept(host):
+    host.consent = Consent(read={ACCEPT: "replace_fluent_bit"}.get)
+
+
+def find_risk(host, **options):
+    with pytest.raises(RiskError) as raised:
+        host.configure(unit=UNIT, **options)
+    (risk,) = raised.value.risks
+    return risk
+
+
 @pytest.mark.parametrize("check_mode", [True, False])
 @pytest.mark.parametrize("files", [CLASSIC, YAML])
-def test_the_run_names_what_stops_and_keeps_the_files(host, files, check_mode):
+def test_the_run_stops_before_any_change_and_names_what_would_stop(host, files, check_mode):
     write(host, files)
     before = host.files()
     start(host, next(iter(files)))
-    (warning,) = host.configure(unit=UNIT, check_mode=check_mode)["warnings"]
-    assert "These inputs stop: tail (/a.log). These outputs stop: splunk (siem)." in warning
-    assert "fluent_bit_snippet" in warning
-    assert before.items() <= host.files().items()
+    risk = find_risk(host, check_mode=check_mode)
+    assert "These inputs stop: tail (/a.log). These outputs stop: splunk (siem)." in risk.text
+    assert "fluent_bit_snippet" in risk.fix.advice
+    assert (host.files(), set(host.list_subcommands("systemctl"))) == (before, {"show"})
 
 
-@pytest.mark.parametrize(("unit_file_state", "count"), [("enabled", 1), ("disabled", 0)])
-def test_a_stopped_service_counts_only_if_it_starts_at_boot(host, unit_file_state, count):
+def test_a_stopped_service_counts_only_if_it_starts_at_boot(host):
     command = "{ path=/bin/fluent-bit ; argv[]=/bin/fluent-bit -c /etc/old/main.conf ; ignore_errors=no }"
-    host.state.update(UnitFileState=unit_file_state, ExecStart=command)
-    assert len(host.configure(unit=UNIT, check_mode=True)["warnings"]) == count
+    host.state.update(ExecStart=command)
+    assert host.configure(unit=UNIT, check_mode=True)["changed"]
+    host.state.update(UnitFileState="enabled")
+    assert find_risk(host).name == "replace_fluent_bit"
 
 
-def test_the_unit_of_the_operator_is_kept_and_not_shown(host):
-    old_unit = "[Service]\nEnvironment=TOKEN=hunter2\nExecStart=/bin/fluent-bit -c /etc/old/main.conf\n"
-    write(host, {UNIT_FILE: old_unit})
-    assert not host.configure(unit=UNIT, state="absent")["changed"]
+@pytest.mark.parametrize(("child", "words"), [("/etc/old/main.conf", "splunk"), (None, "none were recognized")])
+def test_a_script_that_starts_fluent_bit_is_a_risk(host, child, words):
+    write(host, CLASSIC)
+    start(host, "")
+    write(host, {"/proc/7/cmdline": "/bin/sh\0/usr/local/bin/start-logs\0"})
+    if child:
+        write(host, {"/proc/7/task/7/children": "8", "/proc/8/cmdline": f"/bin/fluent-bit\0-c\0{child}\0"})
+    assert words in find_risk(host).text
+
+
+def test_the_example_of_the_package_is_no_risk(host):
+    write(host, {"/etc/fluent-bit/fluent-bit.conf": "[INPUT]\n  name cpu\n[OUTPUT]\n  name stdout\n  match *\n"})
+    start(host, "/etc/fluent-bit/fluent-bit.conf")
+    assert host.configure(unit=UNIT)["restarted"]
+
+
+def test_a_service_that_our_own_package_has_started_is_no_risk_and_does_not_come_back(host):
+    write(host, CLASSIC)
+    before = host.files()
+    start(host, "/etc/old/main.conf")
+    host.configure(unit=UNIT, is_new_service=True)
+    host.configure(unit=UNIT, state="absent")
+    assert (host.files(), list_changes(host)) == (before, ["disable"])
+
+
+def test_a_second_run_and_a_change_of_our_own_pipeline_are_no_risk(host):
+    take_over(host)
+    assert host.configure(unit=UNIT)["remarks"] == []
+    assert host.configure(unit=UNIT.replace(".yaml", ".conf"), format="classic")["restarted"]
+
+
+def take_over(host, unit=OLD_UNIT, **state):
+    """Return the earlier files."""
+    write(host, {**CLASSIC, **({UNIT_FILE: unit} if unit else {})})
+    before = host.files()
+    start(host, "/etc/old/main.conf")
+    host.state.update(state)
+    accept(host)
     assert "hunter2" not in str(host.configure(unit=UNIT))
+    host.consent = Consent()
     start(host, OURS)
-    rerun = host.configure(unit=UNIT)
-    assert (rerun["changed"], rerun["warnings"]) == (False, [])
-    assert host.files()["/etc/fluent-bit/fluent-bit.service.orig"] == old_unit
+    return before
+
+
+def list_changes(host):
+    return [verb for verb in host.list_subcommands("systemctl") if verb not in ("show", "daemon-reload")]
+
+
+@pytest.mark.parametrize("unit", [OLD_UNIT, None], ids=["own unit", "unit of the package"])
+@pytest.mark.parametrize(
+    ("state", "verbs"),
+    [({}, ["enable", "start"]), ({"UnitFileState": "disabled"}, ["start"]), ({"ActiveState": "inactive"}, ["enable"])],
+)
+def test_a_removal_gives_the_earlier_service_back(host, unit, state, verbs):
+    before = take_over(host, unit, **state)
+    host.configure(unit=UNIT, queue_max_bytes=20_000_000)
+    installed = host.files()
+    assert host.configure(unit=UNIT, state="absent", check_mode=True)["changed"]
+    assert (host.files(), list_changes(host)) == (installed, [])
+    removed = host.configure(unit=UNIT, state="absent")
+    assert (host.files(), list_changes(host), removed["remarks"]) == (before, ["disable", *verbs], [])
+    assert "hunter2" not in str(removed)
+    assert not host.configure(unit=UNIT, state="absent")["changed"]
+    assert list_changes(host) == []
+
+
+def test_the_earlier_unit_gets_its_mode_back(host):
+    write(host, {UNIT_FILE: OLD_UNIT})
+    unit_file = host.root / UNIT_FILE.lstrip("/")
+    unit_file.chmod(0o640)
+    take_over(host)
+    host.configure(unit=UNIT, state="absent")
+    assert unit_file.stat().st_mode & 0o777 == 0o640
+
+
+def test_a_masked_service_is_masked_again(host):
+    host.state.update(UnitFileState="masked")
+    host.configure(unit=UNIT)
+    host.configure(unit=UNIT, state="absent")
+    assert list_changes(host) == ["disable", "mask"]
+
+
+@pytest.mark.parametrize("is_refused", [True, False], ids=["refused", "crashed"])
+def test_an_earlier_service_that_does_not_start_is_an_open_point_until_it_does(host, is_refused):
+    before = take_over(host)
+    host.failing_commands = {"start"} if is_refused else set()
+    host.state["ActiveState"] = "failed"
+    assert list(map(type, host.configure(unit=UNIT, state="absent")["remarks"])) == [OpenPoint]
+    host.failing_commands = set()
+    start(host, "/etc/old/main.conf")
+    assert host.configure(unit=UNIT, state="absent")["remarks"] == []
+    assert (host.files(), list_changes(host)) == (before, ["enable", "start"])
+
+
+def test_the_unit_that_an_earlier_release_has_replaced_comes_back_with_a_note(host):
+    before = take_over(host)
+    (host.root / "etc/fluent-bit/fluent-bit.service.orig.json").unlink()
+    (note,) = host.configure(unit=UNIT, state="absent")["remarks"]
+    assert (host.files(), note.fix.command) == (before, "systemctl enable --now fluent-bit.service")
+
+
+def test_a_unit_that_the_operator_has_written_since_is_a_risk_and_survives_a_removal(host):
+    host.configure(unit=UNIT)
+    write(host, {UNIT_FILE: OLD_UNIT})
+    start(host, "/etc/old/main.conf")
+    assert find_risk(host).name == "replace_fluent_bit"
+    host.configure(unit=UNIT, state="absent")
+    assert (host.files(), list_changes(host)) == ({UNIT_FILE: OLD_UNIT}, [])
 
 
 @pytest.mark.parametrize("check_mode", [True, False])
@@ -90,7 +204,8 @@ def test_a_script_in_a_drop_in_is_judged_by_its_process(host, monkeypatch):
 
     def run_script(command, environment):
         result = run(command, environment)
-        start(host, "/etc/old/main.conf")
+        if command[1] == "restart":
+            start(host, "/etc/old/main.conf")
         return result
 
     monkeypatch.setattr(host, "run", run_script)
@@ -101,6 +216,7 @@ def test_a_script_in_a_drop_in_is_judged_by_its_process(host, monkeypatch):
 def test_the_service_restarts_after_the_drop_in_is_removed(host):
     host.configure(unit=UNIT)
     start(host, "/etc/old/main.conf")
+    accept(host)
     assert host.configure(unit=UNIT)["restarted"]
     commands = host.list_subcommands("systemctl")
     assert commands.index("daemon-reload") < commands.index("restart")
@@ -132,8 +248,7 @@ FIELDS_YAML = {
 def test_the_run_names_each_field_that_changes_and_no_value(host, files):
     write(host, files)
     start(host, next(iter(files)))
-    (warning,) = host.configure(unit=UNIT, check_mode=True)["warnings"]
-    assert warning.partition("restore them: ")[2].split("; ") == [
+    assert find_risk(host).text.partition("restore them: ")[2].split("; ") == [
         "message becomes log",
         "source becomes file",
         "the fields of the parser web (code, url) stay inside the text of the line",
@@ -154,5 +269,4 @@ def test_the_run_names_each_field_that_changes_and_no_value(host, files):
 def test_a_pipeline_with_the_same_fields_names_none(host):
     write(host, CLASSIC)
     start(host, "/etc/old/main.conf")
-    (warning,) = host.configure(unit=UNIT, check_mode=True)["warnings"]
-    assert "fields" not in warning
+    assert "fields" not in find_risk(host).text

@@ -129,9 +129,9 @@ def test_unusable_settings_are_refused(options, namespace, secrets, reason):
         chart.check(options, namespace, secrets)
 
 
-def test_a_path_without_a_volume_gets_a_warning():
-    [warning] = chart.warn_of_unmounted(build_options({"type": "files", "path": "/var/log/a.log,/srv/b.log"}))
-    assert "/srv/b.log" in warning
+def test_a_path_without_a_volume_gets_a_note():
+    [note] = chart.note_unmounted(build_options({"type": "files", "path": "/var/log/a.log,/srv/b.log"}))
+    assert "/srv/b.log" in note.text
 
 
 def test_the_values_change_with_the_configuration_but_not_with_a_secret():

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import gzip
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -18,7 +19,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof im
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof import report, steps
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof.result import HostProof
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs.proof.steps import STEPS, Prover, Request
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Level
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.model import Level, Note, OpenPoint
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.outcome import judge
 from lab.reports import as_text, as_words
 from unit.logs.account.simulated import END, HOUR, MINUTE, PERIOD, START, Host, MemoryBackend, make_lines
 
@@ -26,6 +28,7 @@ LINES = make_lines(100)
 NOW = END // SECOND
 LOKI = {"type": "loki", "host": "loki", "port": 3100}
 INDEX = {"type": "opensearch", "host": "search", "port": 9200}
+LOCAL = {"begins_at": START, "is_full": True, "damaged": []}
 PLAIN = report.Run(["inventory"], "", is_check_mode=False, can_refill=False)
 ACCOUNT = PLAIN._replace(since="1h")
 
@@ -86,13 +89,18 @@ def hosts(tmp_path, monkeypatch):
     return SimulatedHosts(tmp_path)
 
 
+def list_kinds(result):
+    return [type(remark) for remark in result.remarks]
+
+
 def list_commands(result):
     return " ".join(step.command for step in result.next_steps)
 
 
 @pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
 def test_a_healthy_pipeline_has_a_good_headline(hosts, run):
-    assert hosts.show(run).headline.level is Level.GOOD
+    result = hosts.show(run)
+    assert (result.headline.level, result.remarks) == (Level.GOOD, [])
 
 
 def test_the_period_ends_at_the_start_of_the_run_and_not_at_the_marker(hosts):
@@ -112,14 +120,14 @@ def test_the_period_of_a_host_with_a_wrong_clock_has_its_lines(hosts, offset, di
         Prover(proof, request, hosts).run(step)
     assert proof.period[0] <= (NOW + offset - 119) * SECOND
     assert proof.period[1] >= (NOW + offset - 1) * SECOND
-    assert direction in report.build_report({"web": proof}, PLAIN).attention[0].text
+    assert direction in report.build_report({"web": proof}, PLAIN).remarks[0].text
 
 
 @pytest.mark.parametrize("stamp", [START - HOUR, START + 9 * HOUR])
-def test_a_line_with_a_time_outside_of_the_period_is_a_doubt(hosts, stamp):
+def test_a_line_with_a_time_outside_of_the_period_gets_a_note(hosts, stamp):
     hosts.host.write([*LINES, (stamp, {"log": "parsed"})])
-    headline = hosts.show(ACCOUNT).headline
-    assert (headline.level, "outside of the period" in headline.text) == (Level.DOUBTFUL, True)
+    result = hosts.show(ACCOUNT)
+    assert (result.headline.text, list_kinds(result)) == ("No checked line is missing.", [Note])
 
 
 def test_the_next_step_keeps_the_limit():
@@ -138,6 +146,8 @@ def test_missing_lines_fail_the_account_and_the_report_offers_the_refill(hosts):
     assert result.headline.level is Level.BAD
     assert report.format_moment(LINES[46][0]) in as_words(result)
     assert "log_pipeline_refill=true" in list_commands(result)
+    after_refill = hosts.show(ACCOUNT._replace(can_refill=True))
+    assert (judge(result).exit_code, judge(after_refill).exit_code) == (1, 1)
 
 
 @pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
@@ -163,17 +173,21 @@ def test_a_backend_whose_search_fails_is_not_checked_and_lacks_no_line(hosts):
     hosts.errors.add("primary")
     proof = hosts.prove(ACCOUNT)
     assert (list(proof.unchecked), list(proof.accounts), proof.missing) == (["primary"], ["secondary"], {})
-    assert proof.list_failures()
+    assert list_kinds(hosts.show(ACCOUNT)) == [OpenPoint]
 
 
 @pytest.mark.parametrize(("run", "term"), [(PLAIN, "not proven"), (ACCOUNT, "not checked")])
 @pytest.mark.parametrize(
-    "variables", [{"fluent_bit_secondary": {**INDEX, "type": "http"}}, {"log_pipeline_search": {"secondary": False}}]
+    ("variables", "kind"),
+    [
+        ({"fluent_bit_secondary": {**INDEX, "type": "http"}}, OpenPoint),
+        ({"log_pipeline_search": {"secondary": False}}, Note),
+    ],
 )
-def test_a_backend_that_only_accepts_lines_is_a_doubt_and_no_failure(hosts, run, term, variables):
+def test_an_unsearched_backend_is_an_open_point_unless_the_operator_has_chosen_that(hosts, run, term, variables, kind):
     hosts.variables.update(variables)
     result = hosts.show(run)
-    assert result.headline.level is Level.DOUBTFUL
+    assert list_kinds(result) == [kind]
     assert term in as_words(result)
     assert "secondary" not in hosts.calls
 
@@ -196,7 +210,7 @@ def test_an_output_with_an_api_key_is_not_checked(hosts):
 def test_another_shipper_has_no_account(hosts):
     hosts.installed = None
     assert list(hosts.prove(ACCOUNT).unchecked) == ["primary", "secondary"]
-    assert hosts.show(ACCOUNT).headline.level is Level.DOUBTFUL
+    assert list_kinds(hosts.show(ACCOUNT)) == [OpenPoint, OpenPoint]
 
 
 def test_a_listed_backend_is_matched_with_its_output_by_its_address(hosts):
@@ -210,11 +224,17 @@ def test_a_listed_backend_is_matched_with_its_output_by_its_address(hosts):
 
 
 @pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
-def test_a_backlog_is_a_doubt_even_if_its_lines_are_older_than_the_period(hosts, run):
+def test_a_backlog_is_named_even_if_its_lines_are_older_than_the_period(hosts, run):
     hosts.host.enqueue(make_lines(37, START - MINUTE))
     result = hosts.show(run)
-    assert result.headline.level is Level.DOUBTFUL
+    assert (result.headline.level, judge(result).exit_code) == (Level.NEUTRAL, 0)
     assert "37" in result.headline.text
+
+
+def test_lines_of_the_period_that_still_wait_are_an_open_point(hosts):
+    proof = hosts.prove(ACCOUNT)
+    proof.accounts["primary"].update(arrived=90, waiting=10)
+    assert list_kinds(report.build_report({"web": proof}, ACCOUNT)) == [OpenPoint]
 
 
 def test_each_input_has_a_row(hosts):
@@ -222,16 +242,16 @@ def test_each_input_has_a_row(hosts):
     assert any("app.log" in row and "3 files" in row for row in rows)
 
 
-@pytest.mark.parametrize(("is_wrong", "level"), [(True, Level.BAD), (False, Level.DOUBTFUL)])
-def test_an_input_without_files_is_never_good(hosts, is_wrong, level):
+@pytest.mark.parametrize(("is_wrong", "kind"), [(True, OpenPoint), (False, Note)])
+def test_an_input_without_files_is_reported(hosts, is_wrong, kind):
     hosts.logged["inputs"] = [Row("/srv/*.log", 0, None, "No file matches.", is_wrong)._asdict()]
-    assert hosts.show().headline.level is level
+    assert list_kinds(hosts.show()) == [kind]
 
 
 def test_an_output_with_few_retries_is_named(hosts):
     hosts.logged["lossy_outputs"] = ["loki.0"]
     result = hosts.show()
-    assert result.headline.level is Level.DOUBTFUL
+    assert list_kinds(result) == [Note]
     assert "loki.0" in as_words(result)
 
 
@@ -240,31 +260,49 @@ def test_metrics_that_nothing_can_scrape_lead_to_the_command(hosts):
 
 
 @pytest.mark.parametrize("run", [PLAIN, ACCOUNT])
-def test_dead_letters_are_a_doubt(hosts, run):
+def test_dead_letters_get_a_note(hosts, run):
     proof = hosts.prove(run)
     proof.outputs["primary"]["has_dead_letters"] = True
-    assert report.build_report({"web": proof}, run).headline.level is Level.DOUBTFUL
+    assert list_kinds(report.build_report({"web": proof}, run)) == [Note]
 
 
-def test_a_damaged_local_copy_is_a_doubt(hosts):
+def test_a_damaged_local_copy_is_an_open_point(hosts):
     hosts.host.copy.with_name("all.log.20260101_000000.gz").write_text("no gzip")
-    assert hosts.show(ACCOUNT).headline.level is Level.DOUBTFUL
+    assert list_kinds(hosts.show(ACCOUNT)) == [OpenPoint]
 
 
 @pytest.mark.parametrize(("kept", "uncovered_until"), [(LINES[60:], START + MINUTE), ([], END)])
-def test_a_part_of_the_period_without_a_local_copy_is_a_doubt(hosts, kept, uncovered_until):
+def test_a_part_of_the_period_before_the_first_line_gets_a_note(hosts, kept, uncovered_until):
     hosts.host.copy.unlink()
     hosts.host.write(kept)
     result = hosts.show(ACCOUNT)
-    assert result.headline.level is Level.DOUBTFUL
+    assert list_kinds(result) == [Note]
     assert f"cover {report.format_moment(START)} to {report.format_moment(uncovered_until)}" in as_words(result)
 
 
-@pytest.mark.parametrize(("knows_retention", "level"), [(True, Level.GOOD), (False, Level.DOUBTFUL)])
-def test_expired_lines_are_a_doubt_unless_the_retention_is_known(hosts, knows_retention, level):
+@pytest.mark.parametrize(
+    ("limits", "kind"),
+    [
+        ({}, Note),
+        ({"rotate_max_files": "1"}, OpenPoint),
+        ({"rotate_gzip": "on", "rotate_max_files": "90"}, Note),
+        ({"rotate_gzip": "on", "rotate_max_files": "90", "rotate_max_size": "10"}, OpenPoint),
+    ],
+)
+def test_an_uncovered_part_is_an_open_point_if_a_rotation_may_have_deleted_it(hosts, limits, kind):
+    hosts.installed.outputs["local"].update(limits)
+    hosts.host.copy.unlink()
+    hosts.host.write(LINES[60:])
+    hosts.host.copy.with_name("all.log.20260101_000000.gz").write_bytes(gzip.compress(hosts.host.copy.read_bytes()))
+    hosts.host.copy.write_text("")
+    assert list_kinds(hosts.show(ACCOUNT)) == [kind]
+
+
+@pytest.mark.parametrize(("knows_retention", "kinds"), [(True, []), (False, [OpenPoint])])
+def test_expired_lines_are_open_unless_the_retention_is_known(hosts, knows_retention, kinds):
     proof = hosts.prove(ACCOUNT)
     proof.accounts["primary"].update(arrived=90, expired=10, expired_before=START, knows_retention=knows_retention)
-    assert report.build_report({"web": proof}, ACCOUNT).headline.level is level
+    assert list_kinds(report.build_report({"web": proof}, ACCOUNT)) == kinds
 
 
 def test_check_mode_is_never_good(hosts):
@@ -279,14 +317,15 @@ def test_the_report_for_two_hosts_fits_in_40_lines(hosts):
 
 
 @pytest.mark.parametrize(
-    ("result", "level"),
+    ("result", "exit_code"),
     [
-        ({"lines": 5, "problem": "", "local": {"begins_at": START, "damaged": []}}, Level.GOOD),
-        ({"lines": 5, "problem": "", "local": {"begins_at": START, "damaged": ["Cut."]}}, Level.DOUBTFUL),
-        ({"lines": 5, "problem": "", "local": {"begins_at": START + MINUTE, "damaged": []}}, Level.DOUBTFUL),
-        ({"problem": "It is unreachable."}, Level.DOUBTFUL),
+        ({"lines": 5, "problem": "", "local": LOCAL}, 0),
+        ({"lines": 5, "problem": "", "local": {**LOCAL, "damaged": ["Cut."]}}, 1),
+        ({"lines": 5, "problem": "", "local": {**LOCAL, "begins_at": START + MINUTE}}, 1),
+        ({"lines": 5, "problem": "2 lines are not JSON.", "local": LOCAL}, 1),
+        ({"problem": "It is unreachable."}, 1),
     ],
-    ids=["complete", "damaged", "uncovered", "unreachable"],
+    ids=["complete", "damaged", "uncovered", "invalid", "unreachable"],
 )
-def test_only_a_complete_collection_has_a_good_headline(result, level):
-    assert report.build_collection_report("lines.jsonl", PERIOD, {"web": result}).headline.level is level
+def test_only_a_complete_collection_succeeds(result, exit_code):
+    assert judge(report.build_collection_report("lines.jsonl", PERIOD, {"web": result})).exit_code == exit_code
