@@ -80,7 +80,8 @@ def plan(run: Run) -> bool:
     if rotation.is_recovery:
         _identify_lost_root(run, listed_chains or chains)
     cas = run.read_cas()
-    users, issued = run.find_users(cas)
+    # The run fails at its end unless each listed endpoint has a new certificate.
+    users, issued = run.find_users(cas, (pem for chain in listed_chains for pem in chain))
     watch = detector.write_inventory(rotation, run.hosts, run.inventories)
     run.terminal.show(build_plan(run, users, issued, [watch] if run.check_mode else []))
     if not rotation.settings.new:

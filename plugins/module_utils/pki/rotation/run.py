@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -78,9 +78,10 @@ class Run:
         rotation.crls = {pem: rotation.crls.get(pem, "") for pem in sorted(signers & Family(rotation).new_cas)}
         return cas
 
-    def find_users(self, cas: Sequence[Ca]) -> tuple[list[User], Issued]:
-        """Return the users of the old root, and the certificates that no host has shown."""
-        issued = find_issued(self.vault, cas, Family(self.rotation), self.shown) if self.vault else Issued({}, 0)
+    def find_users(self, cas: Sequence[Ca], served: Iterable[str] = ()) -> tuple[list[User], Issued]:
+        """Return the users of the old root, and the certificates that no host has, and that are not `served`."""
+        shown = self.shown.union(served)
+        issued = find_issued(self.vault, cas, Family(self.rotation), shown) if self.vault else Issued({}, 0)
         return list_users(self.rotation, self.places, cas, issued), issued
 
     def list_gaps(self) -> list[str]:
