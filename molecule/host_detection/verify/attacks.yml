@@ -63,7 +63,14 @@
       lab_check_events:
         expected: "{{ planted.stdout | from_json }}"
         state: resolved
-        allowed_rules: [persistence.unit, schedule.timer]
+        allowed_rules: [persistence.unit, schedule.timer, schedule.cron]
+
+    - name: Verify that the return of the deleted job is the only finding about a cron job
+      ansible.builtin.command: custodes detect --last --json
+      register: returned
+      changed_when: false
+      failed_when: >-
+        (returned.stdout | from_json).findings | selectattr('rule', 'eq', 'schedule.cron') | map(attribute='subject') | list != ['/etc/cron.d/nightly-report']
 
     - name: Read the requests of the first webhook
       ansible.builtin.uri:

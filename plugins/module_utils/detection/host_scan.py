@@ -12,7 +12,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..base.errors import BaselineDamaged, BaselineMissing, BaselineTooNew, FileError
 from . import allowlist, programs, sight, sweep
-from .changes import added_places, baseline, earlier_baseline, own_files
+from .changes import added_places, administrators, baseline, earlier_baseline, own_files, returns
 from .changes.baseline import Baseline
 from .changes.inventory import Inventory, Reader, empty_inventory, merge
 from .changes.items import Item
@@ -124,6 +124,7 @@ def scan_host(
             lines = KnownLines(settings.state_directory)
             found = baseline.compare(old, inventory, reader, lines, accept_package_changes=accept)
             if old and record:
+                returns.remember(old, inventory, reader, lines, scan_state.notes)
                 lines.refresh(old.items, inventory.items, reader, scan_state.notes)
             return Scan(found, [])
 
@@ -165,11 +166,13 @@ def scan_host(
 def complete_baseline(
     old: Baseline, amendments: Amendments, inventory: Inventory, reader: Reader, notes: dict[str, Any], now: float
 ) -> Baseline:
-    """Return the baseline with everything that has become legitimate since it was written."""
+    """Return the baseline with everything that has become legitimate since it was written, or has ceased to be."""
     old = added_places.complete(old, inventory, reader, notes)
     if old.version == 1:
         old = earlier_baseline.complete(old, inventory, reader, notes, now)
     old = old.amend(amendments.items)._replace(listeners=[*old.listeners, *amendments.listeners])
+    old = administrators.complete(old, inventory, notes)
+    old = returns.complete(old, inventory, reader, notes)
     return own_files.complete(old, inventory, reader.root, notes)
 
 

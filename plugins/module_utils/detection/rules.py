@@ -223,8 +223,9 @@ RULES = {
     ),
     "account.changed": Rule(
         "high", "T1098",
-        "a new password for root, a login shell or a password for a system account, or an empty password",
-        advice=_ACCOUNT_ADVICE, false_positives="a planned change of root's password", noun="An account",
+        "a new password for root or a member of a privileged group, a login shell or a password for a system account, "
+        "or an empty password",
+        advice=_ACCOUNT_ADVICE, false_positives="a planned change of an administrator's password", noun="An account",
     ),
     "account.group": Rule(
         "high", "T1098.007",

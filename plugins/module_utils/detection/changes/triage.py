@@ -136,7 +136,8 @@ class Triage:
         if change.item.rule in _NEVER_HARMLESS_RULES:
             return ""
         if change.item.kind == "account":
-            return "No password allows a login." if not change.before and "password locked" in change.item.note else ""
+            may_be_harmless = not change.before or path.endswith(accounts.ADMINISTRATOR)
+            return "No password allows a login." if may_be_harmless and "password locked" in change.item.note else ""
         is_system = not self._reader.find_users(os.path.dirname(path)) and path.startswith(SYSTEM_DIRECTORIES)
         is_root_only = is_system and not self._reader.find_users(path)
         if is_system and self._database and self._database.is_busy():

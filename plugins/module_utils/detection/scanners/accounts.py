@@ -21,6 +21,8 @@ PASSWD = "/etc/passwd"  # noqa: S105 - holds no password
 SHADOW, GROUP, GSHADOW = "/etc/shadow", "/etc/group", "/etc/gshadow"
 ROOT_GROUPS = ("root", "sudo", "wheel", "admin", "docker", "lxd", "incus-admin", "libvirt", "disk", "shadow", "kmem")
 """Groups whose members can become root."""
+ADMINISTRATOR = ", who can become root"
+"""The end of the path of the item with the password of a member of ROOT_GROUPS."""
 MAX_HOMES = 5_000
 """Maximum number of home directories to scan. Each takes about 30 µs."""
 
@@ -118,15 +120,18 @@ def add_items(reader: Reader, inventory: Inventory) -> None:
     for path, unsafe_bits in ((PASSWD, 0o022), (GROUP, 0o022), (SHADOW, 0o026), (GSHADOW, 0o026)):
         if (status := reader.get_status(path)) and status.st_mode & unsafe_bits:
             inventory.items[f"{path}:{path} has the mode {status.st_mode & 0o7777:04o}"] = _CHANGED
+    ordinary_passwords = {}
     for account in reversed(host_accounts):
         password = passwords.get(account.name, "!") if account.password == "x" else account.password  # noqa: S105
-        state = "empty" if not password else "locked" if password[0] in "!*" else "set"
+        state = _describe_password(password)
         has_shell = not _NO_SHELL.fullmatch(account.shell)
         is_system = account.uid < 1000 or account.uid == 65534
         is_risky = not account.uid or state == "empty" or (is_system and (has_shell or state == "set"))
         note = f"user ID {account.uid}, {'login' if has_shell else 'no'} shell, password {state}"
-        # The hash in /etc/shadow has a random salt, so its digest does not help to guess the password.
-        digest = hashlib.sha256(os.fsencode(password)).hexdigest() if is_system and state == "set" else ""
+        digest = _digest_password(password) if is_system else ""
+        is_password_read = account.password != "x" or account.name in passwords  # noqa: S105
+        if not is_system and is_password_read:
+            ordinary_passwords[account.name] = password
         rule = "account.changed" if is_risky else "account.added"
         inventory.items[f"{SHADOW}:{account.name}"] = Item(rule, "account", digest, 0, 0, 0, note)
         if account.uid == 0:
@@ -141,6 +146,28 @@ def add_items(reader: Reader, inventory: Inventory) -> None:
             listed = f"{members},{shadow_members.get(name, '')}".split(",")
             for member in filter(None, (*map(str.strip, listed), *primary)):
                 inventory.items[f"{GROUP}:{member} in {name}"] = Item("account.group", "account", "", 0, 0, 0)
+                if member in ordinary_passwords:
+                    inventory.items[f"{SHADOW}:{member}{ADMINISTRATOR}"] = _make_password_item(
+                        ordinary_passwords[member]
+                    )
+
+
+def list_logins(item: Item) -> set[str]:
+    """Return the parts of an account's state that allow a login."""
+    return {"login shell", "password set"}.intersection(item.note.split(", "))
+
+
+def _describe_password(password: str) -> str:
+    return "empty" if not password else "locked" if password[0] in "!*" else "set"
+
+
+def _digest_password(password: str) -> str:
+    # The hash in /etc/shadow has a random salt, so its digest does not help to guess the password.
+    return hashlib.sha256(os.fsencode(password)).hexdigest() if _describe_password(password) == "set" else ""
+
+
+def _make_password_item(password: str) -> Item:
+    return _CHANGED._replace(sha256=_digest_password(password), note=f"password {_describe_password(password)}")
 
 
 def _read_rows(reader: Reader, errors: Inventory, path: str, columns: int) -> list[list[str]]:

@@ -13,7 +13,7 @@ from typing import Any
 
 from ...base.disk.run_lock import locked
 from ...base.errors import BusyError, DetectionError
-from ..changes import change_findings, own_files
+from ..changes import change_findings, own_files, returns
 from ..changes.baseline import Baseline
 from ..changes.inventory import Reader
 from ..changes.items import Item
@@ -111,6 +111,7 @@ def _record(settings: Settings, acceptances: Sequence[Acceptance], findings: Seq
     for acceptance, finding in zip(acceptances, findings):
         for path in acceptance.items:
             own_files.forget(path, scan_state.notes)
+            returns.forget(path, scan_state.notes)
         scan_state.close_accepted(acceptance, finding, os.uname().nodename)
     # The next scan must still find a damaged state, and report it.
     if not scan_state.load_error:
