@@ -99,7 +99,7 @@ def fleet(tmp_path: Path, collections: Path) -> Fleet:
 
 @pytest.mark.extra
 def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:
-    result = fleet.run(["good"] * 10, host_detection_batchs=1)
+    result = fleet.run(["good"] * 10, host_detection_batchs=1, custodes_accept_risks="ignored:host_detection_batchs")
     assert result.rc == 0, result.output
     _before, table = result.output.split("\nHOST ")
     assert "host_detection_batchs" in table
@@ -181,7 +181,7 @@ def test_hosts_that_were_broken_before_are_named_at_the_end(fleet: Fleet) -> Non
 @pytest.mark.extra
 def test_a_rollout_without_a_reachable_host_replaces_the_earlier_summary(fleet: Fleet) -> None:
     assert fleet.run(["good"] * 3).rc == 0
-    result = fleet.run(["off"] * 2, host_detection_batchs=1)
-    assert "Warning: host_detection_batchs" in result.output
+    result = fleet.run(["off"] * 2, host_detection_batchs=1, custodes_accept_risks="ignored:host_detection_batchs")
+    assert "Accepted risk: host_detection_batchs" in result.output
     assert result.rc != 0
     assert result.hosts == {"app-01": "unreachable", "app-02": "unreachable"}

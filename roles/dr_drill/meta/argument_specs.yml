@@ -55,12 +55,12 @@ argument_specs:
         default: ""
       dr_drill_confirm:
         description: >-
-          Name of the environment, which confirms the drill and its failover. Required if O(dr_drill_mode=drill), unless V(vault) and
-          V(alerting) are the only parts.
+          Name of the environment, which confirms the drill and its failover. Without it, the drill asks on the terminal.
+          A rehearsal needs no confirmation, and neither do the parts V(vault) and V(alerting).
         type: str
         default: ""
       dr_drill_window:
-        description: Maintenance window, with C(begin) and C(end) such as V(2026-11-27T20:00Z). Required together with O(dr_drill_confirm).
+        description: Maintenance window, with C(begin) and C(end) such as V(2026-11-27T20:00Z). Required for a drill that needs a confirmation.
         type: dict
         default: {}
       dr_drill_records:

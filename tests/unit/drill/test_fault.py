@@ -15,7 +15,7 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError
+from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import DrillError, FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import rollback_timer
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault_commands import Fault, systemd_fault
