@@ -368,3 +368,13 @@ def test_json_escapes_do_not_conceal_a_secret(text: str) -> None:
 @pytest.mark.parametrize("value", ["", "$TOKEN", r"\$TOKEN", '"$TOKEN"', "'$TOKEN'", "$(cat /etc/token)", "/etc/token"])
 def test_accepts_a_reference_in_escaped_json(value: str) -> None:
     assert redaction.find_inline_secrets({"command": ["sh", "-c", rf'curl -d "{{\"token\": \"{value}\"}}"']}) == []
+
+
+@pytest.mark.parametrize("field", ["remarks", "unaccepted_risks"])
+def test_a_remark_and_a_risk_are_redacted_like_a_message(field: str) -> None:
+    redactor = redaction.Redactor({"destinations": [{"type": "s3", "secret_key": "s3cret-of-the-store"}]})
+    text = "The server has refused s3cret-of-the-store."
+    hidden = redactor.text(text)
+    assert "s3cret" not in hidden
+    result = redactor.result({field: [{"kind": "note", "text": text, "advice": text, "fix": [text, ""]}]})
+    assert result == {field: [{"kind": "note", "text": hidden, "advice": hidden, "fix": [hidden, ""]}]}

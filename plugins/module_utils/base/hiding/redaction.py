@@ -38,6 +38,8 @@ _OPAQUE_OPTIONS = _COMMAND_OPTIONS | {"query", "role_id", "config", "validation_
 _RESULT_OPTIONS = {"snapshot", "node_checks", "earlier_plan", "origin_responses", "endpoint_scan", "facts", "detail"}
 """Options that hold the result of another module. There, a key such as ``token`` names a mount or a count."""
 _TEXT_RESULTS = {"msg", "exception", "problem", "problems", "summary", "description", "detail", "instance", "diff"}
+_MESSAGE_LISTS = ("remarks", "unaccepted_risks")
+"""The results whose items are messages in all their fields."""
 
 
 class Url(NamedTuple):
@@ -228,6 +230,8 @@ class Redactor:
 
 
 def _get_child_key(key: str, name: str) -> str:
+    if key in _MESSAGE_LISTS:
+        return "msg"
     # Only the top-level diff has the content of files. A server may use the same name, and `hide_in_file` is slow.
     return key if key == "diff" else "msg" if key and (not name or name == "diff") else name
 
