@@ -199,9 +199,11 @@ def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, 
         with root_token_access(cluster) as url:
             options = {"vault_login_url": url, "vault_login_policies": "recovery", "vault_login_file": str(login_file)}
             site.run("recover_vault_login", **options, **cluster.variables)
-        problems = " ".join(cluster.recover(rc=0, **json.loads(login_file.read_text())).record["postcheck"]["problems"])
+        record = cluster.recover(rc=2, **json.loads(login_file.read_text())).record
+        assert record["status"] == "recovered"
+        problems = " ".join(record["postcheck"]["problems"])
         assert "The mount external/ is unavailable" in problems
-        assert "1 of 1 are expired but not revoked" in problems
+        assert "1 of 1 are expired but not revoked" in " ".join(record["required_actions"])
         assert "database/config/postgres fails" in problems
         assert ("The namespace team/ is sealed" in problems) == cluster.is_openbao
         assert cluster.audit_hash() == audit_hash
@@ -257,7 +259,8 @@ def test_rekey_lost_log_host_and_unusable_audit_targets(tmp_path: Path, server: 
         assert "Possible causes" not in problem
         assert cluster.recover().record["problem"].startswith("The audit devices cannot log")
         cluster.shell(receiver)
-        finished = cluster.recover(rc=0)
+        finished = cluster.recover(rc=2)
+        assert finished.record["status"] == "recovered"
         assert "The audit device syslog/ is enabled but not running" in finished.flat_output
         assert cluster.audit_hash() == audit_hash
         assert cluster.shell("grep -l kv1/dr/canary /var/log/audit-receiver.log")

@@ -8,7 +8,7 @@ from lab.restricted import HOME, LASTING, start_restricted_world
 from lab.sites import KIT_PASSWORD, check
 from rebuild import checks
 
-LOSS = "[WARNING]: The journal in"
+LOSS = "The journal in"
 
 
 @pytest.fixture(scope="module")
@@ -44,7 +44,7 @@ def test_the_protection_skips_the_optional_questions(world, protected):
     assert_events_have_no_secret(world)
 
 
-def test_a_job_warns_about_its_journal_before_it_chooses_a_snapshot(world, protected):
+def test_a_job_that_fails_names_the_place_of_its_journal(world, protected):
     failed = world.run_job("recover-vault.yml", vault_recovery_snapshot="/missing.snap")
     assert failed.rc != 0
     # The console of ansible-runner can omit lines that its events have.

@@ -5,8 +5,10 @@
 
 import json
 import math
+import re
 import shutil
 import time
+from dataclasses import replace
 from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.assessment.job import assess
@@ -127,12 +129,18 @@ def _recover(estate, trial, bucket):
     settings = {"snapshot": request, "store": bucket.options, "generate_root_enabled": False, "wait_timeout": 30}
     recovery = RecoveryBesideAgent.of(estate.origin, estate.make_directory("recovery"), **settings)
     objects = bucket.list_objects()
+    # The operator goes on with the old store and with the older state.
+    recovery.settings = replace(recovery.settings, accept_risks=["moved_backups"])
+    recovery.typed["state"] = "older"
     plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial))
+    if older := re.search(r"older_state:\S+", plan.output):
+        accepted = ["moved_backups", older[0]]
+        plan = recovery.run(check=True, key_shares=estate.ledger.choose_keys(trial), accept_risks=accepted)
     if not plan.rc:
         trial.planned = _date_choice(estate, trial, recovery.facts["chosen"])
         trial.announced = _read_passed_over(recovery.facts["chosen"])
-        if trial.planned > time.time() and any(risk["kind"] == "clock" for risk in recovery.facts["risks"]):
-            # The plan has warned about the date, so the operator corrects it.
+        if trial.planned > time.time() and any("clock" in risk["message"] for risk in recovery.facts["risks"]):
+            # The plan has named the date, so the operator corrects it.
             trial.planned -= CLOCK_STEP
     run = recovery.run(key_shares=estate.ledger.choose_keys(trial))
     trial.changes = [*run.commands, *(objects.items() ^ bucket.list_objects().items())]

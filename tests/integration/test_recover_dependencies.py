@@ -74,11 +74,15 @@ def test_recovery_handles_a_rekey_a_lost_audit_directory_and_an_interrupted_uplo
     cluster.stop()
     cluster.start()
     finished = recovery.run(snapshot=old)
-    assert finished.rc == 0, finished.output
-    assert "RECOVERED, ACTION REQUIRED" in finished.flat_output, finished.output
+    assert (finished.rc, finished.record["status"]) == (2, "recovered"), finished.output
+    assert "audit device lost/" in finished.flat_output.partition("Open points:")[2], finished.output
     [problem] = finished.record["postcheck"]["problems"]
     assert "audit device lost/ is enabled but not running" in problem
     assert finished.record["postcheck"]["unchecked"] == []
+
+    again = recovery.run(snapshot=old)
+    assert (again.action, again.commands, again.record_file) == ("nothing", (), finished.record_file)
+    assert (again.rc, "which this run has not checked" in again.flat_output) == (2, True)
 
 
 @pytest.mark.extra
@@ -107,9 +111,9 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     assert "database/creds/readonly: 1 of 2" in plan.flat_output
     assert "accepts only secret IDs issued at or before" in plan.flat_output
     without_terminal = recovery.run()
-    assert "vault_recovery_accept_risks to leases" in without_terminal.record["problem"]
+    assert "custodes_accept_risks=leases" in without_terminal.record["problem"]
     assert cluster.nodes[0].health() == 501
-    recovery.typed["leases"] = "yes"
+    recovery.typed["risks"] = "yes"
     refused = recovery.run(auth=newer_login)
     assert "knows only the credentials and policies that existed at" in refused.record["problem"]
 
@@ -141,7 +145,7 @@ def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(
     request.addfinalizer(lambda: set_password(lab.postgres.password))
     set_password("rotated-after-the-snapshot")
     finished = recovery.run(auth=login["vault_recovery_auth"])
-    assert finished.rc == 0, finished.output
-    revoked, connection = finished.record["postcheck"]["problems"]
-    assert "1 of 2 were revoked" in revoked
+    assert (finished.rc, finished.record["status"]) == (2, "recovered"), finished.output
+    [connection] = finished.record["postcheck"]["problems"]
+    assert "1 of 2 were revoked" in " ".join(finished.record["required_actions"])
     assert "password authentication failed" in connection

@@ -15,9 +15,17 @@ import hvac
 import pytest
 import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.base.errors import Code
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.protection.access import plan_objects
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.engine.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.recovery.restore.steps import Step
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.connection import Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.login.approle import SNAPSHOT_POLICY
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault_api.own_objects import (
+    RECOVERY,
+    get_policy_name,
+    get_role_path,
+)
 from integration.preflight_refusal import preflight_refusal
 from integration.run_ansible import Ansible, task
 from lab import Lab
@@ -152,9 +160,36 @@ def test_recovery_needs_the_audit_stanzas_and_the_key_of_a_sealed_namespace(
 
     client.write("sys/namespaces/team/unseal", key=namespace_key)
     finished = recovery.run()
-    assert finished.rc == 0, finished.output
-    assert "Namespaces with their own seal: 1." in finished.flat_output.partition("Still to do:")[2]
+    # A login of a child namespace can check nothing outside of it.
+    assert (finished.rc, finished.record["status"]) == (2, "recovered"), finished.output
+    assert "Namespaces with their own seal: 1." in finished.flat_output.partition("Open points:")[2]
     assert client.write("sys/audit-hash/main", input="x")["hash"] == audit_hash
+
+
+def test_child_namespaces_are_open_points_unless_the_login_may_check_them(start, tmp_path: Path) -> None:
+    origin = start("namespaces", nodes=1)
+    cluster = origin.cluster
+    root = VaultClient(
+        Connection.from_options({"ca_cert": str(cluster.ca_file)}, cluster.addresses[0]), origin.root_token
+    )
+    for path in ("sys/namespaces/team", "team/sys/namespaces/inner"):
+        root.request("POST", path, json={})
+    root.request("POST", "team/inner/sys/mounts/apps", json={"type": "transit"})
+    for change in plan_objects(root, get_role_path(RECOVERY)):
+        if change.path.startswith("sys/policies/"):
+            root.request("POST", change.path, json=change.body)
+    policies = [get_policy_name(RECOVERY)]
+    of_kit = {"token": root.request("POST", "auth/token/create", json={"policies": policies})["auth"]["client_token"]}
+    snapshot = str(take_snapshot(cluster, tmp_path / "snapshots"))
+
+    cluster.wipe_and_start()
+    unchecked = Recovery.of(origin, tmp_path / "own", snapshot=snapshot).run()
+    assert (unchecked.rc, unchecked.record["status"]) == (2, "recovered"), unchecked.output
+    assert "mounts in the namespace team/" in unchecked.flat_output.partition("Open points:")[2]
+
+    cluster.wipe_and_start()
+    checked = Recovery.of(origin, tmp_path / "kit", snapshot=snapshot, auth=of_kit, canaries=[]).run()
+    assert (checked.rc, checked.record["postcheck"]["unchecked"]) == (0, []), checked.output
 
 
 def test_wrong_static_key_is_refused_before_the_restore(start: Callable[..., Origin], tmp_path: Path) -> None:

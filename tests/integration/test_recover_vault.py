@@ -131,7 +131,8 @@ def total(
     playbook = origin.playbook(
         directory, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store
     )
-    playbook.variables = {**playbook.variables, "vault_recover_snapshot": "previous"}
+    misspelled = {"vault_recover_snapshot": "previous", "custodes_accept_risks": "ignored:vault_recover_snapshot"}
+    playbook.variables = {**playbook.variables, **misspelled}
     check_run = playbook.run("--check", "-vvv")
     checked_health, checked_left = [node.health() for node in origin.cluster.nodes], playbook.directory.exists()
 
@@ -225,10 +226,9 @@ def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> Non
     assert f"LEFT BEHIND: {damaged_snapshot_name(total.origin)}" in total.finished.output
 
 
-def test_the_result_repeats_the_warning_about_a_misspelled_variable(total):
-    [warning] = total.finished.record["variable_warnings"]
-    assert "vault_recover_snapshot" in warning
-    assert warning in total.finished.flat_output.partition("has served secrets")[2]
+def test_the_result_and_the_record_repeat_an_accepted_risk(total):
+    [note] = [one["text"] for one in total.finished.record["remarks"] if "vault_recover_snapshot" in one["text"]]
+    assert note in total.finished.flat_output.partition("has served secrets")[2]
 
 
 def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
@@ -276,10 +276,8 @@ def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) 
     record = total.finished.record_file
     page = record.with_suffix(".md")
     assert [file.stat().st_mode & 0o777 for file in (record, page)] == [0o600, 0o600]
-    # On Vault 2, the record asks to remove the setting that allows generate-root.
-    action = ", ACTION REQUIRED" if total.origin.cluster.opens_generate_root else ""
     # The newest snapshot in the store is damaged.
-    assert f"**! RECOVERED WITHOUT THE NEWEST DATA{action}.**" in page.read_text()
+    assert "RECOVERED WITHOUT THE NEWEST DATA.**" in page.read_text()
     assert all(step in page.read_text() for step in steps(total))
     assert str(page.with_suffix("")) in total.finished.flat_output
 

@@ -25,7 +25,7 @@ from .writer import Write, Writer
 
 PLAYBOOKS = {"b": "fail_over_vault", "a": "fail_back_vault"}
 """The playbook that makes each site active."""
-CONFIRMATION = "Type site-"
+CONFIRMATION = "Type yes"
 TIMEOUT = 900.0
 UNITS = "systemctl show --property=UnitFileState,ActiveState,DropInPaths secrets vault openbao"
 LAYOUT = f"{UNITS}; systemctl is-active custodes-snapshot.timer; nft list tables"
@@ -74,7 +74,7 @@ def switch_from_kit(sites: Sites, to: str, home: Path, **variables: Any) -> tupl
     command = f"ansible-playbook {PLAYBOOKS[to].replace('_', '-')}.yml -e {shlex.quote(json.dumps(variables))}"
     answers = {
         "Vault password": KIT_PASSWORD,
-        CONFIRMATION: f"site-{to}",
+        CONFIRMATION: "yes",
         **({"key shares": " ".join(sites.key_shares)} if sites.key_shares else {}),
     }
     run = type_command(command, kit, environment, answers, timeout=TIMEOUT)
@@ -122,8 +122,8 @@ def assert_reports_returned(sites: Sites, finished: Finished, hosts: list[str]) 
         assert host in actions, actions
         assert path in actions, actions
         assert sites.network.run([host], 'find "$1" -name vault.db', path)[host], f"{host} has no data in {path}"
-    warnings = [line for line in finished.output.splitlines() if line.lstrip().startswith("WARNING")]
-    assert any(all(host in line for host in hosts) for line in warnings), finished.output
+    risks = [line for line in finished.output.splitlines() if line.lstrip().startswith("Risk")]
+    assert any(all(host in line for host in hosts) for line in risks), finished.output
     assert not read_loss(finished).startswith("none"), finished.output
     assert "no acknowledged write is lost" not in finished.flat_output.lower(), finished.output
 

@@ -176,7 +176,7 @@ def test_one_command_replaces_a_reinstalled_host_under_a_writer(world, recovered
     lost, snapshots = world.hosts[1], world.list_snapshots()
     answers = {
         "Vault password": KIT_PASSWORD,
-        "Carry out this plan": "yes",
+        "Type yes": "yes",
         "Enter a token": world.token,
         "Enter the key shares": " ".join(world.shares),
         **world.typed_secrets,

@@ -34,7 +34,7 @@ def type_from_readme(world, playbook, directory):
         "access_key for s3": world.s3.access_key,
         "secret_key for s3": world.s3.secret_key,
         "heartbeat service": "",
-        "Can the new hosts use the key": "yes",
+        "Can the new hosts use the key": "usable",
         "Type takeover": "takeover",
         "(?i)key share 1": world.shares[0],
         "(?i)key share 2": world.shares[1],

@@ -221,7 +221,8 @@ argument_specs:
         type: str
       vault_recovery_accept_risks:
         description: >-
-          Risks that do not stop the recovery: audit, seal_key, key_shares, leases, clock, addresses or plugins.
+          Names of the accepted risks, such as audit, seal_key, key_shares, leases, clock, addresses or plugins. It has the same effect as
+          C(custodes_accept_risks).
         type: list
         elements: str
         default: []

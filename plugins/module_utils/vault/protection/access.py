@@ -85,6 +85,7 @@ _VERIFY: Rules = {
     # These lookups are POST requests, but they change nothing.
     **dict.fromkeys(("sys/audit-hash/*", "sys/leases/lookup", "auth/token/lookup-accessor"), "update"),
 }
+_VERIFY_NAMESPACE: Rules = {"sys/mounts": "read", "sys/auth": "read", "sys/namespaces/*": "list read"}
 _FAIL_OVER_TO_FOLLOWERS: Rules = {"sys/capabilities-self": "update", **voters.PERMISSIONS}
 _FAIL_OVER_TO_STOPPED: Rules = {"sys/capabilities-self": "update", "sys/storage/raft/snapshot": "read"}
 _REVIEW: dict[str, Rules] = {
@@ -148,9 +149,11 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
     kinds = {path: _get_kind(mount) for path, mount in mounts.items()}
     kinds.update({f"{KV_MOUNT}/": "kv2", f"auth/{AUTH_MOUNT}/": "approle"})
     failover = {} if follows is None else _FAIL_OVER_TO_FOLLOWERS if follows else _FAIL_OVER_TO_STOPPED
+    namespaces = dict.fromkeys(_walk_namespaces(client), "namespace")
+    in_namespaces = _for_mounts(namespaces, {"namespace": _VERIFY_NAMESPACE})
     policies = {
         SNAPSHOT: approle.plan_snapshot_policy(client, recovery_role),
-        RECOVERY: format_rules({**_SHARED, **_VERIFY, **failover, **_for_mounts(kinds, _REVIEW)}),
+        RECOVERY: format_rules({**_SHARED, **_VERIFY, **failover, **_for_mounts(kinds, _REVIEW), **in_namespaces}),
         RESTORE_TEST: format_rules({**_SHARED, "sys/quotas/rate-limit/*": "delete", **_for_mounts(kinds, _COUNT)}),
     }
     steps = [*_plan_mount(client, kv), *_plan_policies(client, policies), *_plan_roles(client, method)]
@@ -165,10 +168,16 @@ def plan_objects(client: VaultClient, recovery_role: str, *, follows: Optional[b
     return [step for step in steps if isinstance(step, Change)]
 
 
-def _list_namespaces(client: VaultClient) -> set[str]:
+def _walk_namespaces(client: VaultClient, parent: str = "") -> Iterator[str]:
+    for name in _list_namespaces(client, parent):
+        yield parent + name
+        yield from _walk_namespaces(client, parent + name)
+
+
+def _list_namespaces(client: VaultClient, parent: str = "") -> set[str]:
     """Not every server has namespaces, and not every administrator may list them."""
     with suppress(VaultApiError):
-        return list_if_allowed(client, "sys/namespaces") or set()
+        return list_if_allowed(client, f"{parent}sys/namespaces") or set()
     return set()
 
 

@@ -9,9 +9,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from ....base.errors import CustodesError
+from ....report.model import Fact
 from ....vault_api.pods.statefulset import make_kubectl
 from ..engine import cluster_lock, pod_locks
 from ..engine.context import Context
+from . import one_plan
 
 
 def note_host_locks(context: Context, locks: list[dict[str, Any]]) -> None:
@@ -37,7 +39,8 @@ def lock(context: Context, store: Mapping[str, Any]) -> None:
     result = cluster_lock.lock_cluster(run.holder, context.nodes, run.locks, store, force_unlock, writes=writes)
     run.store_locked = result["store"]
     if problem := result.get("problem"):
-        context.note(problem)
+        # The operator must know it before the change.
+        one_plan.add(context, [Fact(one_plan.NOTE, context.hide(problem))])
         context.record("The lock is incomplete", reason=context.hide(problem))
 
 

@@ -251,7 +251,6 @@ def check_cluster(
     checks = Postcheck(Survey(leader, 60), snapshot, program if client.connection.kubernetes else "")
     result = checks.run(parse_time(started_at), namespaces=is_openbao, databases=databases)
     if nodes:
-        result["problems"] += list_stale_names(
-            read_cluster([VaultClient(client.for_node(url).connection) for url in nodes]).nodes
-        )
+        states = read_cluster([VaultClient(client.for_node(url).connection) for url in nodes]).nodes
+        result["fixes"] += [asdict(Fix(advice)) for advice in list_stale_names(states)]
     return result

@@ -51,8 +51,8 @@ def write_record(
     with new_file(files[1]) as file:
         file.write(render_markdown(report).encode(errors="backslashreplace"))
     page = stem.with_suffix(".html")
-    if problem := _write_page(page, report):
-        result["unwritten"] = [problem]
+    if reason := _write_page(page, report):
+        result["unwritten"] = [reason]
     else:
         files.append(page)
     if run_result.status == RECOVERED:
